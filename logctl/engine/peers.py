@@ -33,7 +33,7 @@ from logctl.wire.connection import ClientConversation, NotOffered
 
 if TYPE_CHECKING:
     from logctl.engine.event_loop import asyncio
-    from logctl.security.sasl_exchange import SaslExchange
+    from logctl.security.sasl.exchange import SaslExchange
     from logctl.wire.schema import Message
 
 Done = Callable[[Any], None]
@@ -347,7 +347,7 @@ class _Line:
             self._renewal = self._peers.loop.call_later(lifetime_ms * _RENEW_AFTER / 1000, self._renew_login)
 
     def _begin_login(self) -> None:
-        from logctl.security.sasl_exchange import SaslExchange
+        from logctl.security.sasl.exchange import SaslExchange
 
         login = self.endpoint.access.login
         assert login is not None

@@ -1,7 +1,7 @@
 """The client's socket to a broker, plain or with TLS. Neither blocks: `BlockingIOError` means "not now" from both.
 
 `Access` is what the listeners of a cluster require: TLS, a SASL login, both or neither. Use it with
-`ClientConversation` (wire/connection) and `SaslExchange` (security/sasl_exchange).
+`ClientConversation` (wire/connection) and `SaslExchange` (security/sasl/exchange).
 
 `ssl` is imported by the first channel that needs it.
 """
@@ -17,7 +17,7 @@ from logctl.errors import LogctlError
 if TYPE_CHECKING:
     import ssl
 
-    from logctl.security.sasl import Login
+    from logctl.security.sasl.client import Login
     from logctl.security.tls import TlsSettings
 
 WRITE_PARTS: Final = 64

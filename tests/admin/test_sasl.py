@@ -13,7 +13,7 @@ from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.link import Address, NotOffered
 from logctl.errors import AccessDenied, LogctlError, Unreachable
 from logctl.security.channel import Access
-from logctl.security.sasl import Login
+from logctl.security.sasl.client import Login
 from logctl.security.secrets import Secret
 from logctl.wire import errors
 from logctl.wire.messages.metadata import MetadataRequest, MetadataResponse

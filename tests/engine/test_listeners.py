@@ -32,7 +32,7 @@ from logctl.engine.poller import TickLoop
 from logctl.engine.settings import ListenerAddress, Settings
 from logctl.errors import UsageError
 from logctl.security.channel import Access
-from logctl.security.sasl import Login
+from logctl.security.sasl.client import Login
 from logctl.security.secrets import Secret
 from logctl.security.tls import Store, TlsSettings
 from logctl.wire import errors

@@ -10,7 +10,7 @@ import pytest
 from support.java import compile_java, java_command
 
 from logctl.errors import UsageError
-from logctl.security import jaas
+from logctl.security.sasl import jaas
 
 pytestmark = pytest.mark.java
 

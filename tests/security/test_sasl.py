@@ -8,8 +8,8 @@ import pytest
 from scramp import ScramMechanism
 
 from logctl.errors import AccessDenied, UsageError
-from logctl.security.sasl import Login, check_mechanism
-from logctl.security.scram import ScramDialogue
+from logctl.security.sasl.client import Login, check_mechanism
+from logctl.security.sasl.scram import ScramDialogue
 from logctl.security.secrets import Secret
 
 NONCE = "rOprNGfwEbeRWgbNEkqO"

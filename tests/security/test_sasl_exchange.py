@@ -8,8 +8,8 @@ import pytest
 from scramp import ScramMechanism
 
 from logctl.errors import AccessDenied, LogctlError, UsageError
-from logctl.security.sasl import Login
-from logctl.security.sasl_exchange import SaslExchange
+from logctl.security.sasl.client import Login
+from logctl.security.sasl.exchange import SaslExchange
 from logctl.security.secrets import Secret
 from logctl.wire import errors
 from logctl.wire.api import API

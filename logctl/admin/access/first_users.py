@@ -7,7 +7,7 @@ from pathlib import Path
 
 from logctl.errors import UsageError
 from logctl.files.properties import read
-from logctl.security.jaas import parse
+from logctl.security.sasl.jaas import parse
 from logctl.security.secret_sources import is_reference, resolve
 from logctl.security.secrets import Secret
 

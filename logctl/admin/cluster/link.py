@@ -9,7 +9,7 @@ brokers are asked at once and a silent one costs only its own answer.
 
     RESTING -> CONNECTING -> SECURING -> NEGOTIATING -> AUTHENTICATING -> READY -> CLOSED
 
-SECURING is the handshake of TLS (security/channel) and AUTHENTICATING the login with SASL (security/sasl_exchange),
+SECURING is the handshake of TLS (security/channel) and AUTHENTICATING the login with SASL (security/sasl/exchange),
 where the cluster's listeners require them. A login may hold for a while only (KIP-368): the link goes back to
 AUTHENTICATING in time, behind the calls that were sent and before those that were not.
 
@@ -42,7 +42,7 @@ from logctl.wire.connection import NotOffered as NotOffered
 from logctl.wire.schema import Message, Versions
 
 if TYPE_CHECKING:
-    from logctl.security.sasl_exchange import SaslExchange
+    from logctl.security.sasl.exchange import SaslExchange
 
 _FIRST_THAT_LEAVES_THE_WAIT_TO_CLIENTS: Final = 2
 """Version of ApiVersions, raised with all others by KIP-219."""
@@ -354,7 +354,7 @@ class Link:
     # -- logging in --------------------------------------------------------------------------------------------------
 
     def _begin_login(self) -> None:
-        from logctl.security.sasl_exchange import SaslExchange
+        from logctl.security.sasl.exchange import SaslExchange
 
         assert self._access.login is not None
         self.state = State.AUTHENTICATING

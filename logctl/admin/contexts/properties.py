@@ -23,7 +23,7 @@ from logctl.security.secrets import HIDDEN, Secret
 
 if TYPE_CHECKING:
     from logctl.security.channel import Access
-    from logctl.security.sasl import Login
+    from logctl.security.sasl.client import Login
     from logctl.security.tls import Store, TlsSettings
 
 PROTOCOLS: Final = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
@@ -109,7 +109,7 @@ def _refers(name: str, value: str) -> bool:
         return True
     if name != "sasl.jaas.config":
         return False
-    from logctl.security import jaas
+    from logctl.security.sasl import jaas
 
     return is_reference(jaas.parse(value).options.get("password", ""))
 
@@ -287,7 +287,7 @@ def _store(values: _Values, ask: Ask, password: str, *names: str) -> Store | Non
 
 
 def _login(values: _Values, ask: Ask) -> Login:
-    from logctl.security.sasl import Login, check_mechanism
+    from logctl.security.sasl.client import Login, check_mechanism
 
     mechanism = check_mechanism(values.text("sasl.mechanism"))
     options = _jaas_options(values, mechanism, ask)
@@ -313,7 +313,7 @@ def _asked(user: str, ask: Ask) -> str:
 
 
 def _jaas_options(values: _Values, mechanism: str, ask: Ask) -> dict[str, str]:
-    from logctl.security import jaas
+    from logctl.security.sasl import jaas
 
     given = values.get("sasl.jaas.config")
     if given is None or not given.value:

@@ -77,7 +77,7 @@ def _properties(folder: Path) -> Path:
 def _write_properties(path: Path, trust: Path) -> None:
     from secrets import token_urlsafe
 
-    module = "org.apache.kafka.common.security.scram.ScramLoginModule"
+    module = "org.apache.kafka.common.security.sasl.scram.ScramLoginModule"
     lines = (
         "security.protocol=SASL_SSL",
         "ssl.truststore.type=PEM",

@@ -16,7 +16,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 if TYPE_CHECKING:
-    from logctl.security.login_session import LoginSession
+    from logctl.security.sasl.login_session import LoginSession
     from logctl.wire.schema import Message
 
 Body = TypeVar("Body", bound="Message")

@@ -8,7 +8,7 @@ from logctl.engine.listeners.settings import ListenerSettings
 from logctl.engine.peers import PLAIN
 from logctl.errors import UsageError
 from logctl.security.channel import Access
-from logctl.security.sasl import Login
+from logctl.security.sasl.client import Login
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.engine.connection import Connection
 from logctl.engine.listeners.tls_stream import NotTls, TlsStream
 from logctl.security import distinguished_name
-from logctl.security.login_session import LoginSession
+from logctl.security.sasl.login_session import LoginSession
 from logctl.wire.api import API
 
 if TYPE_CHECKING:

@@ -12,9 +12,9 @@ from logctl.engine.controller import scram_credentials
 from logctl.engine.listeners.secured_connection import SecuredConnection
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.errors import UsageError
-from logctl.security.login_session import LoginRules
 from logctl.security.principal_rules import PrincipalRules
-from logctl.security.scram_server import ScramCredential
+from logctl.security.sasl.login_session import LoginRules
+from logctl.security.sasl.scram_server import ScramCredential
 from logctl.security.tls import server_context
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.engine import catalogue
 from logctl.engine.catalogue import Value
 from logctl.errors import UsageError
-from logctl.security import jaas
+from logctl.security.sasl import jaas
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:

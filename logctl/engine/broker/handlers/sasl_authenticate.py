@@ -12,7 +12,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.request import Request
-from logctl.security.login_session import LoginFailed
+from logctl.security.sasl.login_session import LoginFailed
 from logctl.wire import errors
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest, SaslAuthenticateResponse
 

@@ -1,6 +1,6 @@
 """The client's side of SASL: mechanism, user, and the tokens to exchange. No sockets here.
 
-PLAIN (RFC 4616) sends name and password as they are; SCRAM (security/scram) proves the knowledge of the password.
+PLAIN (RFC 4616) sends name and password as they are; SCRAM (security/sasl/scram) proves the knowledge of the password.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class Login(NamedTuple):
         """A new exchange; `fresh_nonce` is for tests."""
         if self.mechanism == "PLAIN":
             return PlainDialogue(self.user, self.password)
-        from logctl.security.scram import ScramDialogue
+        from logctl.security.sasl.scram import ScramDialogue
 
         return ScramDialogue(self.mechanism, self.user, self.password, fresh_nonce or _nonce)
 

@@ -20,7 +20,7 @@ from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
-    from logctl.security.sasl import Login
+    from logctl.security.sasl.client import Login
 
 
 class SaslExchange:

@@ -1,4 +1,4 @@
-"""SCRAM-SHA-256 and SCRAM-SHA-512, the server's side (RFC 5802); the client's is in security/scram.
+"""SCRAM-SHA-256 and SCRAM-SHA-512, the server's side (RFC 5802); the client's is in security/sasl/scram.
 
 The server stores no password, only what a proof can be checked against. An unknown user gets a salt as well, always the
 same one, and fails at the end like a known user with a wrong password.
@@ -13,7 +13,7 @@ import re
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from logctl.security.scram import HASHES
+from logctl.security.sasl.scram import HASHES
 
 _FIRST: Final = re.compile(
     r"(?P<header>n,(?:a=(?P<acting_as>[^,]*))?,)(?P<bare>n=(?P<user>[^,]+),r=(?P<nonce>[!-+\--~]+))"

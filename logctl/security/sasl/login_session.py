@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import NamedTuple, Protocol
 
-from logctl.security.scram_server import ScramCredential, ScramServer
+from logctl.security.sasl.scram_server import ScramCredential, ScramServer
 from logctl.security.secrets import Secret, same_secret
 
 
