@@ -40,6 +40,7 @@ COMMANDS: Final = {
     "completion": "logctl.cli.completion.completion",
     "context": "logctl.cli.context",
     "user": "logctl.cli.access.user",
+    "token": "logctl.cli.access.token",
     "acl": "logctl.cli.access.acl",
     "quota": "logctl.cli.access.quota",
     "tls": "logctl.cli.access.tls",

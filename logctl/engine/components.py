@@ -31,7 +31,7 @@ from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
 from logctl.engine.broker.partitions.replica_manager import ReplicaManager
 from logctl.engine.broker.replication.fetcher import FetchLimits
 from logctl.engine.controller.brokers import start_broker, stop_broker
-from logctl.engine.controller.decision import ControllerSettings
+from logctl.engine.controller.decision import ControllerSettings, TokenSettings
 from logctl.engine.controller.delta import difference
 from logctl.engine.controller.image import Image, ResourceType
 from logctl.engine.controller.versions import RUNNABLE_FEATURES
@@ -353,6 +353,11 @@ def controller_rules(settings: Settings, cluster_id: str) -> ControllerSettings:
         check_broker_configs=partial(dynamic_settings.check, settings),
         broker_list_default=dynamic_settings.list_default,
         limit=settings.integer,
+        tokens=TokenSettings(
+            settings.text("delegation.token.secret.key").encode(),
+            settings.integer("delegation.token.expiry.time.ms"),
+            settings.integer("delegation.token.max.lifetime.ms"),
+        ),
     )
 
 

@@ -63,7 +63,7 @@ def _check_one(broker: str, name: str, text: str) -> None:
 def _behind(name: str) -> SettingDefinition | None:
     """The setting that a name means, also behind a listener's prefix."""
     if name.startswith(_LISTENER_PREFIX):
-        name = name.removeprefix(_LISTENER_PREFIX).partition(".")[2]
+        name = name.lower().removeprefix(_LISTENER_PREFIX).partition(".")[2]
     return catalogue.broker_settings().get(name)
 
 

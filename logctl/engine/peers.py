@@ -24,6 +24,8 @@ import os
 import socket
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from threading import Thread
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl import __version__
@@ -320,7 +322,7 @@ class _Line:
             self._pause_s = _FIRST_PAUSE_S
             self._trouble = ""
             self._send_waiting()
-        elif not self._conversation.pending:
+        elif not self._conversation.negotiated and not self._conversation.pending:
             self._outgoing += b"".join(self._conversation.negotiate())
         if self._outgoing:
             self._write()
@@ -344,19 +346,38 @@ class _Line:
             return
         lifetime_ms, self._exchange = self._exchange.lifetime_ms, None
         if lifetime_ms:
-            self._renewal = self._peers.loop.call_later(lifetime_ms * _RENEW_AFTER / 1000, self._renew_login)
+            self._renewal = self._peers.loop.call_later(lifetime_ms * _RENEW_AFTER / 1000, self._begin_login)
 
     def _begin_login(self) -> None:
+        """Get the credentials in a thread: a KDC or an identity provider may be slow."""
         from logctl.security.sasl.exchange import SaslExchange
 
         login = self.endpoint.access.login
         assert login is not None
-        self._exchange = SaslExchange(login, f"node {self._node_id}")
-        self._outgoing += b"".join(self._conversation.send(self._exchange.begin()))
+        self._exchange = exchange = SaslExchange(login, self.endpoint.host, f"node {self._node_id}")
 
-    def _renew_login(self) -> None:
-        self._begin_login()
-        self._write()
+        def begin() -> None:
+            first: Message | LogctlError
+            try:
+                first = exchange.begin()
+            except LogctlError as error:
+                first = error
+            with suppress(RuntimeError):  # the node has stopped, and its loop is closed
+                self._peers.loop.call_soon_threadsafe(self._send_handshake, exchange, first)
+
+        Thread(target=begin, name="login", daemon=True).start()
+
+    def _send_handshake(self, exchange: SaslExchange, first: Message | LogctlError) -> None:
+        if exchange is not self._exchange:
+            return
+        try:
+            if isinstance(first, LogctlError):
+                raise first
+            self._outgoing += b"".join(self._conversation.send(first))
+        except LogctlError as error:
+            self._break(error.message)
+        else:
+            self._write()
 
     def _send_waiting(self) -> None:
         """What the peer does not know is not sent, and answered with None like what was lost."""

@@ -21,7 +21,7 @@ entry changes.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from logctl.wire.access_control import (
@@ -135,16 +135,16 @@ class AclIndex:
         if known is None:
             if len(self._remembered) >= _REMEMBERED_MAX:
                 self._remembered = {}
-            known = self._remembered[key] = self._decide(AclQuestion(*key))
+            known = self._remembered[key] = self._decide(principal, host, operation, resource, name)
         return known
 
-    def _decide(self, question: AclQuestion) -> AuthorizationResult:
-        if question.principal in self.super_users:
+    def _decide(self, principal: str, host: str, operation: int, resource: int, name: str) -> AuthorizationResult:
+        if principal in self.super_users:
             return SUPER_USER
-        patterns = self._patterns(question.resource, question.name)
+        patterns = self._patterns(resource, name)
         if not patterns:
             return NO_ACL_ALLOWS if self.allow_without_acl else NO_ACL
-        applying = _applying(patterns, question)
+        applying = _applying(patterns, principal, host, operation)
         for entry in applying:
             if entry.permission_type == _DENY:
                 return AuthorizationResult(False, "denied by", entry)
@@ -156,7 +156,8 @@ class AclIndex:
 
     def applying(self, question: AclQuestion) -> list[AccessControlEntry]:
         """The entries that apply: those for the literal name first, then the longest prefix, "*" last."""
-        return _applying(self._patterns(question.resource, question.name), question)
+        principal, host, operation, resource, name = question
+        return _applying(self._patterns(resource, name), principal, host, operation)
 
     def _patterns(self, resource: int, name: str) -> list[Held]:
         """The entries of each pattern that is for this resource, in that order."""
@@ -167,8 +168,10 @@ class AclIndex:
             lengths = self._lengths.get(resource)
             if lengths is None:
                 lengths = self._lengths[resource] = sorted({len(prefix) for prefix in prefixed}, reverse=True)
-            prefixes = (name[:length] for length in lengths if length <= len(name))
-            found += [prefixed[prefix] for prefix in prefixes if prefix in prefixed]
+            for length in lengths:
+                held = prefixed.get(name[:length])
+                if held is not None and length <= len(name):
+                    found.append(held)
         if EVERY_NAME in literal and name != EVERY_NAME:
             found.append(literal[EVERY_NAME])
         return found
@@ -183,7 +186,7 @@ class AclIndex:
         def has(held: Held, permission: AclPermission) -> bool:
             return any(
                 entry.permission_type == permission and entry.operation in (operation, _ALL)
-                for entry in _of(held, principal, host)
+                for entry in _applying([held], principal, host, operation)
             )
 
         every = literal.get(EVERY_NAME, {})
@@ -200,17 +203,17 @@ class AclIndex:
         )
 
 
-def _of(held: Held, principal: str, host: str) -> Iterator[AccessControlEntry]:
-    """The entries for this principal and for everyone that hold from the host."""
-    for one in (principal, EVERYONE) if principal != EVERYONE else (EVERYONE,):
-        for entry in held.get(one, ()):
-            if entry.host in (EVERY_NAME, host):
-                yield entry
-
-
-def _applying(patterns: Iterable[Held], question: AclQuestion) -> list[AccessControlEntry]:
-    principal, host, operation, _, _ = question
-    return [entry for held in patterns for entry in _of(held, principal, host) if _fits(entry, operation)]
+def _applying(patterns: Iterable[Held], principal: str, host: str, operation: int) -> list[AccessControlEntry]:
+    """The entries for this principal and for everyone that hold for the host and the operation."""
+    principals = (principal, EVERYONE) if principal != EVERYONE else (EVERYONE,)
+    return [
+        entry
+        for held in patterns
+        for one in principals
+        if one in held
+        for entry in held[one]
+        if entry.host in (EVERY_NAME, host) and _fits(entry, operation)
+    ]
 
 
 def _fits(entry: AccessControlEntry, operation: int) -> bool:

@@ -17,7 +17,7 @@ from logctl.errors import LogctlError
 if TYPE_CHECKING:
     import ssl
 
-    from logctl.security.sasl.client import Login
+    from logctl.security.sasl.client import SaslLogin
     from logctl.security.tls import TlsSettings
 
 WRITE_PARTS: Final = 64
@@ -27,7 +27,7 @@ _RECORDS_BYTES: Final = 64 << 10
 class Access:
     """What the listeners of a cluster require of a client. One for all connections: the TLS context is kept."""
 
-    def __init__(self, tls: TlsSettings | None = None, login: Login | None = None) -> None:
+    def __init__(self, tls: TlsSettings | None = None, login: SaslLogin | None = None) -> None:
         self.tls = tls
         self.login = login
         self._context: ssl.SSLContext | None = None

@@ -31,10 +31,7 @@ class _Rule(NamedTuple):
         if self.pattern is None:
             return subject
         found = self.pattern.fullmatch(subject)
-        if found is None:
-            return None
-        name = _REFERENCE.sub(lambda part: part[1] or _group(found, int(part[2])), self.name)
-        return name.lower() if self.case == "L" else name.upper() if self.case == "U" else name
+        return None if found is None else in_case(expanded(self.name, found), self.case)
 
 
 class PrincipalRules:
@@ -59,15 +56,25 @@ def _parsed(text: str) -> list[_Rule]:
         if found["default"]:
             rules.append(_Rule(None))
         elif found["pattern"] is not None:
-            rules.append(_Rule(_compiled(found["pattern"]), found["name"], found["case"]))
+            rules.append(_Rule(compiled(found["pattern"], SETTING), found["name"], found["case"]))
     return rules or [_Rule(None)]
 
 
-def _compiled(pattern: str) -> re.Pattern[str]:
+def compiled(pattern: str, setting: str) -> re.Pattern[str]:
+    """Raises UsageError."""
     try:
         return re.compile(pattern)
     except re.error as error:
-        raise UsageError(f"{SETTING}: the pattern {pattern!r} cannot be read: {error}") from None
+        raise UsageError(f"{setting}: the pattern {pattern!r} cannot be read: {error}") from None
+
+
+def expanded(replacement: str, found: re.Match[str]) -> str:
+    """A replacement as Java writes it, with $1 for a group."""
+    return _REFERENCE.sub(lambda part: part[1] or _group(found, int(part[2])), replacement)
+
+
+def in_case(name: str, case: str) -> str:
+    return name.lower() if case == "L" else name.upper() if case == "U" else name
 
 
 def _group(found: re.Match[str], number: int) -> str:

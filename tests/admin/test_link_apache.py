@@ -283,6 +283,6 @@ def test_a_context_leads_in_and_every_refusal_has_its_exit_code(
     assert "could not log in" in logctl("topic", "list", code=8)
     by_number = ("-C", "apache", "-b", place.replace("localhost", "127.0.0.1"))
     assert "is not for 127.0.0.1" in logctl("topic", "list", *by_number, code=7)
-    assert "does not speak Kerberos" in logctl("topic", "list", "-X", "sasl.mechanism=GSSAPI", code=2)
+    assert "does not speak NTLM" in logctl("topic", "list", "-X", "sasl.mechanism=NTLM", code=2)
     assert "cannot be read" in logctl("topic", "list", "-X", "ssl.ca.location=/absent", code=2)
     assert "trusted here" in logctl("topic", "list", "-X", f"ssl.ca.location={listeners.us.certificate}", code=7)

@@ -169,7 +169,7 @@ JAAS = "org.apache.kafka.common.security.sasl.scram.ScramLoginModule"
 )
 def test_a_login_is_found_under_java_names_and_librdkafka_names(tmp_path: Path, lines: str) -> None:
     found = from_text(tmp_path, SASL + lines)
-    assert found.login == ("SCRAM-SHA-512", "ann", Secret('p"w;='))
+    assert found.login == ("SCRAM-SHA-512", "ann", Secret('p"w;='), False)
     assert not found.warnings
 
 
@@ -177,8 +177,8 @@ def test_a_login_is_found_under_java_names_and_librdkafka_names(tmp_path: Path, 
     ("lines", "complaint"),
     [
         ("security.protocol=SASL_SSL", "sasl.mechanism is not set"),
-        ("security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI", "does not speak Kerberos"),
-        ("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER", "does not speak OAUTHBEARER"),
+        ("security.protocol=SASL_SSL\nsasl.mechanism=NTLM", "does not speak NTLM"),
+        ("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER", "OAUTHBEARER needs a source of tokens"),
         (SASL, "needs a name to log in with"),
         (SASL + "sasl.username=ann", "no password was given for ann"),
         (SASL + f'sasl.jaas.config={JAAS} username="ann" password="canary-2";', "sasl.jaas.config cannot be read"),
@@ -282,10 +282,10 @@ def test_a_client_enters_with_tls_and_login_however_its_file_was_saved(tmp_path:
     path.write_bytes("".join(line + end for line in lines).encode(encoding))
     path.chmod(0o600)
     found = assemble(from_file(str(path))[0], refuse_prompt)
-    assert (found.protocol, found.login) == ("SASL_SSL", ("SCRAM-SHA-256", "jörg", Secret("schlüssel")))
+    assert (found.protocol, found.login) == ("SASL_SSL", ("SCRAM-SHA-256", "jörg", Secret("schlüssel"), False))
     assert found.tls is not None
     assert found.tls.trust is not None
-    assert found.tls.trust[1:] == ("/etc/kafka/trust.p12", None, Secret("changeit"))
+    assert found.tls.trust[1:] == ("/etc/kafka/trust.p12", None, Secret("changeit"), False)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
@@ -293,7 +293,7 @@ def test_a_secret_is_read_from_a_file_as_windows_writes_it(tmp_path: Path, encod
     (tmp_path / "password").write_bytes("pläne 7\r\n".encode(encoding))
     (tmp_path / "password").chmod(0o600)
     found = from_text(tmp_path, f"{SASL}sasl.username=ann\nsasl.password=file:{tmp_path}/password")
-    assert found.login == ("SCRAM-SHA-512", "ann", Secret("pläne 7"))
+    assert found.login == ("SCRAM-SHA-512", "ann", Secret("pläne 7"), False)
 
 
 # -- addresses ---------------------------------------------------------------------------------------------------------

@@ -32,6 +32,9 @@ EXCUSED = {
         ],
         "its steps are the changes that the stories cover: tests/playbooks",
     ),
+    **dict.fromkeys(
+        ("token create", "token renew", "token expire", "token list"), "it needs a login: tests/logins/test_tokens.py"
+    ),
     "tls init": OF_THIS_MACHINE + "tests/cli/test_tls.py",
     "tls list": OF_THIS_MACHINE + "tests/cli/test_tls.py",
     "apache link": OF_THIS_MACHINE + "tests/cli/test_apache_scripts.py",

@@ -240,7 +240,8 @@ def test_only_commands_without_a_cluster_are_excused() -> None:
 @pytest.mark.parametrize(
     "properties",
     [
-        {"sasl.password": CANARY, "sasl.mechanism": "GSSAPI"},
+        {"sasl.password": CANARY, "sasl.mechanism": "NTLM"},
+        {"sasl.oauthbearer.client.secret": CANARY, "sasl.mechanism": "OAUTHBEARER"},
         {"sasl.jaas.config": f'{JAAS} username="ann" password="{CANARY}"', "sasl.mechanism": "PLAIN"},
         {"sasl.jaas.config": f"{JAAS} {CANARY}", "sasl.mechanism": "PLAIN"},
         {"sasl.jaas.config": f'x.Other required password="{CANARY}";', "sasl.mechanism": "PLAIN"},

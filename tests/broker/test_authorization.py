@@ -148,7 +148,7 @@ def test_a_request_needs_its_right(guarded: Guarded, case: PermissionCase) -> No
 def test_every_api_that_names_resources_has_a_case() -> None:
     tested = {API_KEYS[case.api] for case in CASES}
     named = {key for key in SERVED if need_of(key).any_of and not need_of(key).whole_request}
-    assert named - tested - NEVER_REFUSED == set()
+    assert named - tested - NEVER_REFUSED == {38, 41}, "those of delegation tokens: tests/logins/test_tokens.py"
 
 
 API_KEYS: Final = {one.name: key for key, one in API.items()}

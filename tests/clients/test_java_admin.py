@@ -34,7 +34,6 @@ LIMITS = "a node of ours bounds its connections by default"
 OURS = "what we have and Apache has not"
 REPLICATION = "Apache takes these too, and does not list them"
 TRANSACTIONS = "transactions are not served"
-SECURITY = "access control and logins are not served"
 OTHER_GROUPS = "share and streams groups are not served"
 FEATURES = "what is not served is neither supported nor finalized"
 ELR = "Apache finalizes eligible.leader.replicas.version, and with it a default of min.insync.replicas for the cluster"
@@ -73,7 +72,6 @@ DIFFERENCES: dict[str, str] = {
     "describeConfigs ConfigResource(type=GROUP, name='some-group') /streams.assignor.name/*": OTHER_GROUPS,
     "describeShareGroups */*": OTHER_GROUPS,
     "describeStreamsGroups */*": OTHER_GROUPS,
-    "describeDelegationToken *": SECURITY,
     "listTransactions *": TRANSACTIONS,
     "describeTransactions *": TRANSACTIONS,
     "fenceProducers *": TRANSACTIONS,

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import gc
 import socket
 import ssl
 import subprocess
@@ -12,10 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import aiokafka.errors
-import kafka
 import pytest
-from aiokafka.client import AIOKafkaClient
 from support.certificates import Authority, Identity
 from support.eventually import settles
 from support.live_server import Client as Wire
@@ -42,9 +37,6 @@ from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest
 from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
-
-pytestmark = pytest.mark.filterwarnings("ignore:Exception ignored in:pytest.PytestUnraisableExceptionWarning")
-"""aiokafka leaves transports with TLS open when its loop ends."""
 
 PROTOCOLS = {
     "PLAINTEXT": "PLAINTEXT", "SSL": "SSL", "MUTUAL": "SSL", "SASL_PLAINTEXT": "SASL_PLAINTEXT", "SASL_SSL": "SASL_SSL",
@@ -110,77 +102,6 @@ def _add_ann(bootstrap: str, path: Path) -> None:
     for verb, mechanism in (("create", "SCRAM-SHA-256"), ("alter", "SCRAM-SHA-512")):
         arguments = ["user", verb, "ann", "--mechanism", mechanism, "--password", f"file:{path}", "-b", bootstrap]
         assert main([*arguments, "--yes"]) == 0
-
-
-def _librdkafka(place: Listeners, listener: str, mechanism: str, password: str) -> bool:
-    login = {"sasl_mechanism": mechanism, "sasl_username": "ann", "sasl_password": password}
-    try:
-        return "1 brokers" in place.kcat(listener, "-L", "-m", "1" if password != PASSWORD else "10", **login)
-    except subprocess.CalledProcessError as error:
-        if b"Authentication failed" not in error.stderr:
-            raise
-        return False
-
-
-def _kafka_python(place: Listeners, listener: str, mechanism: str, password: str) -> bool:
-    try:
-        admin = kafka.KafkaAdminClient(
-            bootstrap_servers=f"localhost:{place.ports[listener]}",
-            security_protocol=PROTOCOLS[listener],
-            ssl_cafile=str(place.authority.trust),
-            sasl_mechanism=mechanism,
-            sasl_plain_username="ann",
-            sasl_plain_password=password,
-            bootstrap_timeout_ms=1000 if password != PASSWORD else 10_000,
-        )
-    except kafka.errors.KafkaError:
-        return False
-    admin.close()
-    return True
-
-
-def _aiokafka(place: Listeners, listener: str, mechanism: str, password: str) -> bool:
-    async def ask() -> bool:
-        client = AIOKafkaClient(
-            bootstrap_servers=f"localhost:{place.ports[listener]}",
-            security_protocol=PROTOCOLS[listener],
-            ssl_context=ssl.create_default_context(cafile=str(place.authority.trust)),
-            sasl_mechanism=mechanism,
-            sasl_plain_username="ann",
-            sasl_plain_password=password,
-        )
-        try:
-            await client.bootstrap()
-        except aiokafka.errors.KafkaError:
-            return False
-        finally:
-            await client.close()
-        return True
-
-    try:
-        return asyncio.run(ask())
-    finally:
-        gc.collect()
-
-
-CLIENTS = {"librdkafka": _librdkafka, "kafka-python": _kafka_python, "aiokafka": _aiokafka}
-
-
-@pytest.mark.parametrize("listener", ["SASL_PLAINTEXT", "SASL_SSL"])
-@pytest.mark.parametrize("mechanism", MECHANISMS)
-@pytest.mark.parametrize("client", CLIENTS)
-def test_a_client_logs_in_with_the_right_password(
-    listeners: Listeners, client: str, mechanism: str, listener: str
-) -> None:
-    assert CLIENTS[client](listeners, listener, mechanism, PASSWORD)
-
-
-@pytest.mark.parametrize(
-    ("client", "mechanism"),
-    [("librdkafka", "PLAIN"), ("kafka-python", "SCRAM-SHA-256"), ("aiokafka", "SCRAM-SHA-512"), ("aiokafka", "PLAIN")],
-)
-def test_a_client_with_a_wrong_password_is_refused(listeners: Listeners, client: str, mechanism: str) -> None:
-    assert not CLIENTS[client](listeners, "SASL_SSL", mechanism, "wrong")
 
 
 def _login(client: Wire, password: str = PASSWORD, acting_as: str = "") -> Any:

@@ -36,7 +36,7 @@ def test_another_implementation_lets_us_in(mechanism: str, user: str) -> None:
     theirs = ScramMechanism(mechanism)
     known = theirs.make_auth_info("s3cret, really", iteration_count=4096)
     server = theirs.make_server(lambda name: known if name == user else None)
-    ours = Login(mechanism, user, Secret("s3cret, really")).dialogue()
+    ours = Login(mechanism, user, Secret("s3cret, really")).dialogue("broker")
     server.set_client_first(ours.first().decode())
     proof = ours.respond(server.get_server_first().encode())
     assert proof is not None
@@ -46,7 +46,7 @@ def test_another_implementation_lets_us_in(mechanism: str, user: str) -> None:
 
 def test_no_two_conversations_begin_alike() -> None:
     login = Login("SCRAM-SHA-256", "ann", Secret("x"))
-    assert login.dialogue().first() != login.dialogue().first()
+    assert login.dialogue("broker").first() != login.dialogue("broker").first()
 
 
 @pytest.mark.parametrize(
@@ -77,14 +77,14 @@ def test_a_server_that_does_not_know_the_password_is_found_out(last: bytes) -> N
 
 
 def test_plain_says_it_all_at_once() -> None:
-    talk = Login("PLAIN", "ann", Secret("s3cret")).dialogue()
+    talk = Login("PLAIN", "ann", Secret("s3cret")).dialogue("broker")
     assert talk.first() == b"\0ann\0s3cret"
     assert talk.respond(b"") is None
 
 
 def test_a_mechanism_that_is_not_spoken_is_named_with_those_that_are() -> None:
     assert check_mechanism("scram-sha-256") == "SCRAM-SHA-256"
-    for name in ("GSSAPI", "OAUTHBEARER", "NTLM", "", None):
+    for name in ("NTLM", "", None):
         with pytest.raises(UsageError) as caught:
             check_mechanism(name)
         assert "SCRAM-SHA-512" in caught.value.hint

@@ -62,7 +62,7 @@ def log_in(broker: Broker, login: Login) -> int:
     """For how long the login is valid."""
     client = ClientConversation("node-1", software=("logctl", "0"), peer="node 2")
     respond(client, broker, client.negotiate())
-    exchange = SaslExchange(login, "node 2")
+    exchange = SaslExchange(login, "localhost", "node 2")
     request = exchange.begin()
     while request is not None:
         request = exchange.proceed(respond(client, broker, client.send(request)))
@@ -101,7 +101,7 @@ def test_a_wrong_password_and_a_mechanism_that_is_not_offered_are_refused() -> N
 
 
 def test_a_listener_without_sasl_is_an_error_of_the_settings() -> None:
-    exchange = SaslExchange(Login("PLAIN", "ann", Secret("x")), "node 2")
+    exchange = SaslExchange(Login("PLAIN", "ann", Secret("x")), "localhost", "node 2")
     exchange.begin()
     with pytest.raises(UsageError, match="node 2: the listener takes no login") as caught:
         exchange.proceed(SaslHandshakeResponse(error_code=errors.ILLEGAL_SASL_STATE))

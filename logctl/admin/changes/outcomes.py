@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from logctl.admin.changes.executor import Progressed, Verified
 from logctl.admin.listings.cells import counted
-from logctl.admin.listings.units import duration_text, rate_text, size_text
+from logctl.admin.listings.units import duration_text, rate_text, size_text, time_text
 
 _FEW: Final = 6
 
@@ -29,6 +29,7 @@ _REMOVED: Final = {
     "voter": "node {name} is no longer a voter",
     "broker": "unregistered broker {name}",
     "acl": "removed the ACL: {name}",
+    "token": "expired delegation token {name}",
     "member": "removed member {name}",
     "open-transaction": "aborted the transaction {name}",
 }
@@ -46,9 +47,15 @@ def _set_aside(log_dir: str, seen: Mapping[str, Any]) -> str:
     return f"removed {place.name.replace('-', ' ')} from the cluster{where}"
 
 
+def _token(name: str, seen: Mapping[str, Any]) -> str:
+    return f"delegation token {seen['id']} of {seen['owner']} expires at {time_text(seen['expires_ms'])}"
+
+
 _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "partition": _elected,
     "node": _set_aside,
+    "token": _token,
+    "token-file": lambda name, seen: f"{_token(name, seen)}; its login is in {name}",
     "restart": lambda name, seen: f"node {name.partition('@')[0]} was restarted",
     "throttles": lambda name, seen: "the throttles of replication are as before",
     "compaction": lambda name, seen: f"triggered the compaction of topic {name}; its settings are as before",

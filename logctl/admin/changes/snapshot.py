@@ -57,6 +57,8 @@ OBSERVERS: Final = {
     "group": "logctl.admin.groups.changes:observe_groups",
     "member": "logctl.admin.groups.members:observe_members",
     "user": "logctl.admin.access.users:observe_users",
+    "token": "logctl.admin.access.tokens:observe_tokens",
+    "token-file": "logctl.admin.access.tokens:observe_token_files",
     "acl": "logctl.admin.access.acls:observe_acls",
     "quota": "logctl.admin.access.quotas:observe_quotas",
     "setting-names": "logctl.admin.configs.setting_names:observe_setting_names",

@@ -149,6 +149,10 @@ DeleteAcls                   | acl revoke
 DescribeConfigs              | config list, config get, config diff, topic describe
 DescribeLogDirs              | logdir list, topic size, cluster health
 CreatePartitions             | topic add-partitions
+CreateDelegationToken        | token create
+RenewDelegationToken         | token renew
+ExpireDelegationToken        | token expire
+DescribeDelegationToken      | token list
 DeleteGroups                 | group delete
 ElectLeaders                 | partition elect
 IncrementalAlterConfigs      | config set, config unset, config append, config subtract

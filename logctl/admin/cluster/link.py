@@ -358,8 +358,11 @@ class Link:
 
         assert self._access.login is not None
         self.state = State.AUTHENTICATING
-        self._login = SaslExchange(self._access.login, str(self.address))
-        self._ask(self._login.begin())
+        self._login = SaslExchange(self._access.login, self.address.host, str(self.address))
+        try:
+            self._ask(self._login.begin())
+        except LogctlError as error:
+            self._close(error)
 
     def _ask(self, request: Message) -> None:
         call = _LoginCall(request)

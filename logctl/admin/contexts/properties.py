@@ -19,19 +19,16 @@ from logctl.admin.contexts.property_names import ALIASES, KNOWN_ELSEWHERE, USED,
 from logctl.errors import UsageError
 from logctl.security import secret_sources
 from logctl.security.secret_sources import Ask, expanded, is_reference, resolve
-from logctl.security.secrets import HIDDEN, Secret
+from logctl.security.secrets import HIDDEN, Secret, looks_secret
 
 if TYPE_CHECKING:
     from logctl.security.channel import Access
-    from logctl.security.sasl.client import Login
+    from logctl.security.sasl.client import SaslLogin
     from logctl.security.tls import Store, TlsSettings
 
 PROTOCOLS: Final = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
+_OF_FILES: Final = (".location", ".keytab")
 _FILE_IN_JAAS: Final = re.compile(r"""(?<=[="'])file:[^"';]+""")
-_MODULES: Final = {
-    "PlainLoginModule": ("PLAIN",),
-    "ScramLoginModule": ("SCRAM-SHA-256", "SCRAM-SHA-512"),
-}
 
 
 class Given(NamedTuple):
@@ -40,6 +37,7 @@ class Given(NamedTuple):
     name: str
     value: str
     origin: str
+    is_from_file: bool = False
 
 
 class ClientProperties(NamedTuple):
@@ -49,7 +47,7 @@ class ClientProperties(NamedTuple):
     client_id: str = "logctl"
     protocol: str = "PLAINTEXT"
     tls: TlsSettings | None = None
-    login: Login | None = None
+    login: SaslLogin | None = None
     warnings: tuple[str, ...] = ()
 
     def access(self) -> Access:
@@ -61,7 +59,7 @@ class ClientProperties(NamedTuple):
         return access
 
 
-class _Values(dict[str, Given]):
+class MergedProperties(dict[str, Given]):
     """Apache's name -> what was given last; a later one stands behind the earlier ones."""
 
     def take(self, given: Given) -> None:
@@ -111,7 +109,8 @@ def _refers(name: str, value: str) -> bool:
         return False
     from logctl.security.sasl import jaas
 
-    return is_reference(jaas.parse(value).options.get("password", ""))
+    options = jaas.parse(value).options
+    return all(is_reference(text) for option, text in options.items() if looks_secret(option.lower()))
 
 
 def _check_flag(name: str) -> None:
@@ -128,7 +127,7 @@ def from_file(path: str) -> tuple[list[Given], list[str]]:
     from logctl.files.properties import read
 
     pairs = read(path)
-    given = [Given(name, value, f"{path}, line {line}") for name, value, line in pairs]
+    given = [Given(name, value, f"{path}, line {line}", is_from_file=True) for name, value, line in pairs]
     warnings = unknown_names(given) if given else [f"there is no property in {path}"]
     if any(holds_secret(one.name, one.value) for one in given) and _is_open(path):
         warnings.append(f"{path} holds a secret, and others than its owner can read it; run: chmod 600 {path}")
@@ -172,7 +171,7 @@ def anchored(name: str, value: str) -> str:
     """The value with absolute paths, so that it means the same from every folder."""
     if name == "sasl.jaas.config":
         return _FILE_IN_JAAS.sub(lambda found: secret_sources.anchored(found[0]), value)
-    if name.endswith(".location") and value and "${" not in value:
+    if name.endswith(_OF_FILES) and value and "${" not in value:
         return secret_sources.absolute(value)
     return secret_sources.anchored(value)
 
@@ -182,7 +181,7 @@ def relative_paths(given: Iterable[Given]) -> list[str]:
     return [
         f"{one.origin}: {one.name}={one.value} is looked for in the folder where a command runs; write the whole path"
         for one in given
-        if one.name.endswith(".location") and one.value and not one.value.startswith(("/", "~", "${"))
+        if one.name.endswith(_OF_FILES) and one.value and not one.value.startswith(("/", "~", "${"))
     ]
 
 
@@ -208,7 +207,7 @@ def assemble(
 ) -> ClientProperties:
     """All sources merged, later ones over earlier ones. `bootstrap_servers`: addresses that were named
     outside of the properties, and win over theirs. Raises UsageError naming the property."""
-    values = _Values()
+    values = MergedProperties()
     for one in given:
         values.take(one)
     addresses = bootstrap_servers or values.text("bootstrap.servers") or ""
@@ -224,7 +223,7 @@ def assemble(
     )
 
 
-def _protocol(values: _Values, addresses: str) -> tuple[str, list[str]]:
+def _protocol(values: MergedProperties, addresses: str) -> tuple[str, list[str]]:
     """The protocol, with warnings. What stands in front of the addresses counts where security.protocol is not set."""
     named = [one.strip().partition("://")[0].upper() for one in addresses.split(",") if "://" in one]
     in_front = next((one for one in named if one in PROTOCOLS), "")
@@ -237,7 +236,7 @@ def _protocol(values: _Values, addresses: str) -> tuple[str, list[str]]:
     return protocol or in_front or "PLAINTEXT", []
 
 
-def _tls(values: _Values, ask: Ask) -> tuple[TlsSettings, list[str]]:
+def _tls(values: MergedProperties, ask: Ask) -> tuple[TlsSettings, list[str]]:
     from logctl.security.tls import TlsSettings
 
     check_host_name, check_certificate = _checks(values)
@@ -257,7 +256,7 @@ def _tls(values: _Values, ask: Ask) -> tuple[TlsSettings, list[str]]:
     return settings, _tls_warnings(settings)
 
 
-def _checks(values: _Values) -> tuple[bool, bool]:
+def _checks(values: MergedProperties) -> tuple[bool, bool]:
     algorithm = values.text("ssl.endpoint.identification.algorithm")
     if algorithm is not None and algorithm.lower() not in ("", "none", "https"):
         raise UsageError(f"ssl.endpoint.identification.algorithm is https or empty, not {algorithm}")
@@ -273,7 +272,7 @@ def _tls_warnings(settings: TlsSettings) -> list[str]:
     return []
 
 
-def _store(values: _Values, ask: Ask, password: str, *names: str) -> Store | None:
+def _store(values: MergedProperties, ask: Ask, password: str, *names: str) -> Store | None:
     from logctl.security.tls import Store
 
     name = values.latest(*names)
@@ -286,42 +285,7 @@ def _store(values: _Values, ask: Ask, password: str, *names: str) -> Store | Non
     return Store(given.name, text=values.secret(name, ask))
 
 
-def _login(values: _Values, ask: Ask) -> Login:
-    from logctl.security.sasl.client import Login, check_mechanism
+def _login(values: MergedProperties, ask: Ask) -> SaslLogin:
+    from logctl.admin.contexts.logins import login_of
 
-    mechanism = check_mechanism(values.text("sasl.mechanism"))
-    options = _jaas_options(values, mechanism, ask)
-    user, password = values.text("sasl.username"), values.secret("sasl.password", ask)
-    if values.latest("sasl.username", "sasl.jaas.config") == "sasl.jaas.config":
-        user = expanded(options.get("username", ""), "sasl.jaas.config: username")
-    if values.latest("sasl.password", "sasl.jaas.config") == "sasl.jaas.config" and "password" in options:
-        password = resolve(options["password"], "sasl.jaas.config: password", ask)
-    if not user:
-        raise UsageError(f"{mechanism} needs a name to log in with", "set sasl.username, or sasl.jaas.config")
-    if password is None:
-        password = Secret(_asked(user, ask))
-    return Login(mechanism, user, password)
-
-
-def _asked(user: str, ask: Ask) -> str:
-    try:
-        return ask(f"password of {user}")
-    except UsageError as error:
-        raise UsageError(
-            f"no password was given for {user}: {error.message}", f"set sasl.password to {secret_sources.WAYS}"
-        ) from None
-
-
-def _jaas_options(values: _Values, mechanism: str, ask: Ask) -> dict[str, str]:
-    from logctl.security.sasl import jaas
-
-    given = values.get("sasl.jaas.config")
-    if given is None or not given.value:
-        return {}
-    text = resolve(given.value, given.name, ask).reveal() if is_reference(given.value) else given.value
-    module, options = jaas.parse(text)
-    if mechanism not in _MODULES.get(module, ()):
-        raise UsageError(f"{given.origin}: sasl.jaas.config names {module}, which is not for {mechanism}")
-    if options.get("tokenauth", "").lower() == "true":
-        raise UsageError(f"{given.origin}: logctl does not log in with delegation tokens")
-    return options
+    return login_of(values, ask)

@@ -16,6 +16,11 @@ ssl.keystore.certificate.chain ssl.keystore.key ssl.key.password ssl.certificate
 ssl.key.location ssl.key.pem ssl.endpoint.identification.algorithm enable.ssl.certificate.verification
 ssl.enabled.protocols schema.registry.url schema.registry.basic.auth.user.info
 schema.registry.ssl.ca.location logctl.schema.location logctl.mask
+sasl.kerberos.keytab sasl.kerberos.principal sasl.kerberos.service.name
+sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret
+sasl.oauthbearer.client.id sasl.oauthbearer.client.secret sasl.oauthbearer.extensions sasl.oauthbearer.scope
+sasl.oauthbearer.token.endpoint.url https.ca.location logctl.oauth.token.command aws.profile aws.region
+aws.instance.metadata
 """
 USED: Final = frozenset(_USED.split())
 """What logctl itself acts on."""
@@ -32,22 +37,21 @@ enable.auto.commit enable.auto.offset.store enable.gapless.guarantee enable.idem
 enable.partition.eof enable.random.seed enable.sasl.oauthbearer.unsecure.jwt enabled_events error_cb
 exclude.internal.topics fetch.error.backoff.ms fetch.max.bytes fetch.max.wait.ms fetch.message.max.bytes
 fetch.min.bytes fetch.queue.backoff.ms fetch.wait.max.ms group.id group.instance.id group.protocol
-group.protocol.type group.remote.assignor heartbeat.interval.ms https.ca.location https.ca.pem interceptor.classes
-interceptors internal.termination.signal internal.throw.on.fetch.stable.offset.unsupported isolation.level
-key.deserializer key.serializer linger.ms log.connection.close log.queue log.thread.name log_cb log_level
-max.block.ms max.in.flight max.in.flight.requests.per.connection max.partition.fetch.bytes max.poll.interval.ms
-max.poll.records max.request.size message.copy.max.bytes message.max.bytes message.send.max.retries
-message.timeout.ms metadata.max.age.ms metadata.max.idle.ms metadata.recovery.rebootstrap.trigger.ms
-metadata.recovery.strategy metric.reporters metrics.num.samples metrics.recording.level metrics.sample.window.ms
-msg_order_cmp oauthbearer_token_refresh_cb offset.store.method offset.store.path offset.store.sync.interval.ms
-offset_commit_cb opaque open_cb partition.assignment.strategy partitioner partitioner.adaptive.partitioning.enable
+group.protocol.type group.remote.assignor heartbeat.interval.ms https.ca.pem interceptor.classes interceptors
+internal.termination.signal internal.throw.on.fetch.stable.offset.unsupported isolation.level key.deserializer
+key.serializer linger.ms log.connection.close log.queue log.thread.name log_cb log_level max.block.ms max.in.flight
+max.in.flight.requests.per.connection max.partition.fetch.bytes max.poll.interval.ms max.poll.records
+max.request.size message.copy.max.bytes message.max.bytes message.send.max.retries message.timeout.ms
+metadata.max.age.ms metadata.max.idle.ms metadata.recovery.rebootstrap.trigger.ms metadata.recovery.strategy
+metric.reporters metrics.num.samples metrics.recording.level metrics.sample.window.ms msg_order_cmp
+oauthbearer_token_refresh_cb offset.store.method offset.store.path offset.store.sync.interval.ms offset_commit_cb
+opaque open_cb partition.assignment.strategy partitioner partitioner.adaptive.partitioning.enable
 partitioner.availability.timeout.ms partitioner.class partitioner.ignore.keys partitioner_cb plugin.library.paths
 produce.offset.report queue.buffering.backpressure.threshold queue.buffering.max.kbytes queue.buffering.max.messages
 queue.buffering.max.ms queued.max.messages.kbytes queued.min.messages queuing.strategy rebalance_cb
 receive.buffer.bytes receive.message.max.bytes reconnect.backoff.jitter.ms reconnect.backoff.max.ms
 reconnect.backoff.ms request.required.acks request.timeout.ms resolve_cb retries retry.backoff.max.ms
-retry.backoff.ms sasl.client.callback.handler.class sasl.kerberos.keytab sasl.kerberos.kinit.cmd
-sasl.kerberos.min.time.before.relogin sasl.kerberos.principal sasl.kerberos.service.name
+retry.backoff.ms sasl.client.callback.handler.class sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin
 sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor sasl.login.callback.handler.class
 sasl.login.class sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.refresh.buffer.seconds
 sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter
@@ -57,17 +61,14 @@ sasl.oauthbearer.assertion.claim.iss sasl.oauthbearer.assertion.claim.jti.includ
 sasl.oauthbearer.assertion.claim.nbf.seconds sasl.oauthbearer.assertion.claim.sub sasl.oauthbearer.assertion.file
 sasl.oauthbearer.assertion.jwt.template.file sasl.oauthbearer.assertion.private.key.file
 sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.private.key.pem
-sasl.oauthbearer.assertion.template.file sasl.oauthbearer.client.credentials.client.id
-sasl.oauthbearer.client.credentials.client.secret sasl.oauthbearer.client.id sasl.oauthbearer.client.secret
-sasl.oauthbearer.clock.skew.seconds sasl.oauthbearer.config sasl.oauthbearer.expected.audience
-sasl.oauthbearer.expected.issuer sasl.oauthbearer.extensions sasl.oauthbearer.grant.type
+sasl.oauthbearer.assertion.template.file sasl.oauthbearer.clock.skew.seconds sasl.oauthbearer.config
+sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer sasl.oauthbearer.grant.type
 sasl.oauthbearer.header.urlencode sasl.oauthbearer.jwks.endpoint.refresh.ms
 sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.ms
 sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class
-sasl.oauthbearer.metadata.authentication.type sasl.oauthbearer.method sasl.oauthbearer.scope
-sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name sasl.oauthbearer.token.endpoint.url
-security.providers send.buffer.bytes session.timeout.ms share.acknowledgement.mode share.acquire.mode
-socket.blocking.max.ms socket.connection.setup.timeout.max.ms socket.connection.setup.timeout.ms
+sasl.oauthbearer.metadata.authentication.type sasl.oauthbearer.method sasl.oauthbearer.scope.claim.name
+sasl.oauthbearer.sub.claim.name security.providers send.buffer.bytes session.timeout.ms share.acknowledgement.mode
+share.acquire.mode socket.blocking.max.ms socket.connection.setup.timeout.max.ms socket.connection.setup.timeout.ms
 socket.keepalive.enable socket.max.fails socket.nagle.disable socket.receive.buffer.bytes socket.send.buffer.bytes
 socket.timeout.ms socket_cb ssl.ca.certificate.stores ssl.certificate.verify_cb ssl.cipher.suites ssl.crl.location
 ssl.curves.list ssl.engine.factory.class ssl.engine.id ssl.engine.location ssl.keymanager.algorithm ssl.protocol
@@ -83,6 +84,8 @@ KNOWN_ELSEWHERE: Final = frozenset(_KNOWN_ELSEWHERE.split())
 ALIASES: Final = {
     "metadata.broker.list": "bootstrap.servers",
     "sasl.mechanisms": "sasl.mechanism",
+    "sasl.oauthbearer.client.id": "sasl.oauthbearer.client.credentials.client.id",
+    "sasl.oauthbearer.client.secret": "sasl.oauthbearer.client.credentials.client.secret",
     "ssl.ca.location": "ssl.truststore.location",
     "ssl.ca.pem": "ssl.truststore.certificates",
     "ssl.certificate.pem": "ssl.keystore.certificate.chain",

@@ -2,20 +2,14 @@
 
 from __future__ import annotations
 
-import json
-import ssl
-import urllib.error
-import urllib.request
-from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote, urlsplit
 
 from logctl.errors import UsageError
+from logctl.security.http_json import HttpRefusal, JsonEndpoint, basic_authorization
 from logctl.security.secrets import Secret
 
-_TIMEOUT_S: Final = 5.0
-_ANSWER_BYTES_MAX: Final = 4 << 20
 _REFERENCES_MAX: Final = 200
 
 
@@ -38,13 +32,8 @@ class RegistryClient:
             raise UsageError(f"the schema registry {url!r} has no address", "write it like http://registry:8081")
         if parts.username is not None:
             raise UsageError("the address of the schema registry holds a password", "see schema.registry.basic.auth")
-        self._url = url.rstrip("/")
+        self._endpoint = JsonEndpoint(url.rstrip("/"), ca_file)
         self._login = login
-        try:
-            context = ssl.create_default_context(cafile=ca_file or None) if parts.scheme == "https" else None
-        except OSError as error:
-            raise UsageError(f"the certificates in {ca_file} cannot be read: {error}") from None
-        self._opener = urllib.request.build_opener(_NoRedirect, urllib.request.HTTPSHandler(context=context))
 
     def schema(self, number: int) -> SchemaAnswer:
         """The schema of a number. Raises ValueError with the reason."""
@@ -78,26 +67,12 @@ class RegistryClient:
         return SchemaAnswer(str(answer.get("schemaType", "AVRO")), str(answer.get("schema", "")), references, name)
 
     def _get(self, place: str, what: str) -> dict[str, Any]:
-        request = urllib.request.Request(self._url + place)
-        request.add_header("Accept", "application/vnd.schemaregistry.v1+json, application/json")
+        headers = {"Accept": "application/vnd.schemaregistry.v1+json, application/json"}
         if self._login is not None:
-            request.add_header("Authorization", f"Basic {b64encode(self._login.reveal().encode()).decode()}")
+            headers |= basic_authorization(self._login.reveal())
         try:
-            with self._opener.open(request, timeout=_TIMEOUT_S) as response:
-                answer = json.loads(response.read(_ANSWER_BYTES_MAX))
-        except urllib.error.HTTPError as error:
-            with error:
-                raise ValueError(f"the schema registry refuses {what}: {error.code} {error.reason}") from None
-        except (OSError, ValueError) as error:
-            reason = getattr(error, "reason", error)
+            return self._endpoint.request(headers, place)
+        except HttpRefusal as status:
+            raise ValueError(f"the schema registry refuses {what}: {status}") from None
+        except ValueError as reason:
             raise ValueError(f"the schema registry does not deliver {what}: {reason}") from None
-        if not isinstance(answer, dict):
-            raise ValueError(f"the schema registry does not deliver {what}: its answer is no object")
-        return answer
-
-
-class _NoRedirect(urllib.request.HTTPRedirectHandler):
-    """The login is for this registry alone."""
-
-    def redirect_request(self, *_: Any) -> None:
-        return None

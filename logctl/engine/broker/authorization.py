@@ -21,6 +21,7 @@ from logctl.wire.errors import WireError
 if TYPE_CHECKING:
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
     from logctl.engine.broker.request import Peer, Request
+    from logctl.engine.controller.decision import TokenSettings
     from logctl.engine.controller.image import Image
     from logctl.security.acl_index import AclIndex
     from logctl.wire.access_control import AccessControlEntry
@@ -32,6 +33,15 @@ _OF_ACLS: Final = (18, 19)
 _AGAIN_MS: Final = 60_000
 """The same refusal is reported once in this time."""
 _REPORTED_MAX: Final = 1000
+
+
+def token_requester(peer: Peer, settings: TokenSettings) -> str:
+    """The principal of a request about delegation tokens. Raises WireError: a token must not prolong itself."""
+    if peer.principal == ANONYMOUS or peer.by_token:
+        raise WireError(errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
+    if not settings.secret_key:
+        raise WireError(errors.DELEGATION_TOKEN_AUTH_DISABLED)
+    return peer.principal
 
 
 @dataclass(slots=True)

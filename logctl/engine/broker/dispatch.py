@@ -54,6 +54,10 @@ SERVED: Final = (
     35,  # DescribeLogDirs
     36,  # SaslAuthenticate
     37,  # CreatePartitions
+    38,  # CreateDelegationToken
+    39,  # RenewDelegationToken
+    40,  # ExpireDelegationToken
+    41,  # DescribeDelegationToken
     42,  # DeleteGroups
     43,  # ElectLeaders
     44,  # IncrementalAlterConfigs
@@ -92,6 +96,9 @@ BETWEEN_NODES: Final = (
     33,  # AlterConfigs
     36,  # SaslAuthenticate
     37,  # CreatePartitions
+    38,  # CreateDelegationToken
+    39,  # RenewDelegationToken
+    40,  # ExpireDelegationToken
     43,  # ElectLeaders
     44,  # IncrementalAlterConfigs
     45,  # AlterPartitionReassignments

@@ -59,6 +59,8 @@ class Peer:
     is_forwarded: bool = False
     login: LoginSession | None = None
     """Where the listener requires a login."""
+    by_token: bool = False
+    """The login was with a delegation token."""
 
 
 @dataclass(slots=True, eq=False)

@@ -16,6 +16,14 @@ from logctl.engine.controller.topic_configs import TopicConfigReader
 Response = TypeVar("Response")
 
 
+class TokenSettings(NamedTuple):
+    """Of delegation tokens, which are off without a key. `period_ms`: how long one holds until it is renewed."""
+
+    secret_key: bytes = b""
+    period_ms: int = 0
+    lifetime_max_ms: int = 0
+
+
 class ControllerSettings(NamedTuple):
     """The node's settings that decisions depend on.
 
@@ -33,6 +41,7 @@ class ControllerSettings(NamedTuple):
     check_broker_configs: Callable[[str, Mapping[str, str], Mapping[str, str]], None] = lambda name, before, after: None
     broker_list_default: Callable[[str], str | None] = lambda name: None
     limit: Callable[[str], int | None] = lambda name: None
+    tokens: TokenSettings = TokenSettings()
 
 
 class Controller(NamedTuple):

@@ -8,7 +8,7 @@ from logctl.engine.listeners.settings import ListenerSettings
 from logctl.engine.peers import PLAIN
 from logctl.errors import UsageError
 from logctl.security.channel import Access
-from logctl.security.sasl.client import Login
+from logctl.security.sasl.client import Login, SaslLogin
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
@@ -44,12 +44,16 @@ def _access(settings: Settings, address: ListenerAddress, *, of_controller: bool
     return access
 
 
-def _login(own: ListenerSettings, *, of_controller: bool) -> Login:
+def _login(own: ListenerSettings, *, of_controller: bool) -> SaslLogin:
     setting = "sasl.mechanism.controller.protocol" if of_controller else "sasl.mechanism.inter.broker.protocol"
     mechanism = own.text(setting)
     if mechanism not in own.mechanisms:
         hint = f"set {setting} to one of {', '.join(own.mechanisms)}"
         raise UsageError(f"{setting}: nodes cannot log in to each other with {mechanism} at listener {own.name}", hint)
+    if mechanism == "GSSAPI":
+        return _kerberos(own.of_file(mechanism))
+    if mechanism == "OAUTHBEARER":
+        return _oauth(own.of_file(mechanism))
     if of_controller and mechanism != "PLAIN":
         raise UsageError(
             f"{setting}: controllers cannot log in to each other with {mechanism}, because its passwords are in the "
@@ -61,3 +65,24 @@ def _login(own: ListenerSettings, *, of_controller: bool) -> Login:
         name = f"listener.name.{own.name.lower()}.{mechanism.lower()}.sasl.jaas.config"
         raise UsageError(f"{name} has no username and password, with which this node logs in to others")
     return Login(mechanism, options["username"], Secret(options["password"]))
+
+
+def _kerberos(own: ListenerSettings) -> SaslLogin:
+    from logctl.security.sasl.kerberos import KerberosLogin
+
+    options = own.login_module("GSSAPI")
+    own_service = options.get("principal", "").partition("/")[0]
+    return KerberosLogin(own.text("sasl.kerberos.service.name") or own_service, options)
+
+
+def _oauth(own: ListenerSettings) -> SaslLogin:
+    from logctl.security.sasl.oauth import OAuthLogin, from_endpoint
+
+    options = own.login_module("OAUTHBEARER")
+    source = from_endpoint(
+        own.text("sasl.oauthbearer.token.endpoint.url"),
+        own.text("sasl.oauthbearer.client.credentials.client.id") or options.get("clientId", ""),
+        Secret(own.text("sasl.oauthbearer.client.credentials.client.secret") or options.get("clientSecret", "")),
+        own.text("sasl.oauthbearer.scope") or options.get("scope", ""),
+    )
+    return OAuthLogin(source, {})

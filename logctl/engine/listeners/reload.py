@@ -36,6 +36,7 @@ class ListenerReload:
         self._listeners = listeners
         self._say = say
         self._sources = {name: self._source(one) for name, one in listeners.items()}
+        self._faults: set[str] = set()
 
     def look(self) -> bool:
         """Make anew what has changed; whether there was anything."""
@@ -46,13 +47,22 @@ class ListenerReload:
                 continue
             self._sources[name] = source
             try:
-                self._listeners[name] = SecuredListener(self._settings, before.address)
+                self._listeners[name] = SecuredListener(self._settings, before.address, before)
             except UsageError as error:
                 self._say("settings", f"{error.message}. The listener stays as it was. {error.hint}".strip())
             else:
                 changed = True
                 self._say("settings", f"Listener {name} has loaded its certificates and settings anew")
+        self._refresh_mechanisms()
         return changed
+
+    def _refresh_mechanisms(self) -> None:
+        """Each fault is logged once, as long as it lasts."""
+        with_sasl = [(name, one.mechanisms) for name, one in self._listeners.items() if one.mechanisms is not None]
+        faults = {f"Listener {name}: {fault}" for name, mechanisms in with_sasl for fault in mechanisms.refresh()}
+        for sentence in sorted(faults - self._faults):
+            self._say("settings", sentence)
+        self._faults = faults
 
     def _source(self, listener: SecuredListener) -> tuple[object, ...]:
         """What a listener is made of, to be compared."""

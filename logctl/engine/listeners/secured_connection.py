@@ -46,8 +46,8 @@ class SecuredConnection(Connection):
         if listener.context is not None:
             self._stream = TlsStream(sock, listener.context)
             self.receive, self.transmit = self._receive_records, self._stream.transmit
-        if listener.login_rules is not None:
-            peer.login = LoginSession(listener.login_rules(server.broker))
+        if listener.mechanisms is not None:
+            peer.login = LoginSession(listener.mechanisms.rules(server.broker))
         self._timer: asyncio.TimerHandle | None = server.loop.call_later(
             server.limits.first_byte_ms / 1000, self._time_is_up
         )
@@ -157,7 +157,9 @@ class SecuredConnection(Connection):
             return
         self.parked = request
         peer = self.peer
-        self.server.say("login", f"{peer.host}:{peer.port} could not log in at listener {peer.listener}")
+        self.server.say(
+            "login", f"{peer.host}:{peer.port} could not log in at listener {peer.listener}: {login.failure}"
+        )
         self._stop_timer()
         self._timer = self.server.loop.call_later(self._listener.failure_delay_ms / 1000, self._refuse, request, answer)
 

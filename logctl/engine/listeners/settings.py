@@ -20,23 +20,38 @@ if TYPE_CHECKING:
 
 PROTOCOLS: Final = {"PLAINTEXT": 0, "SSL": 1, "SASL_PLAINTEXT": 2, "SASL_SSL": 3}
 """Their numbers in registrations."""
-SERVED: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
+SERVED: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI")
 """The mechanisms for logins."""
 _CERTIFICATE: Final = ("ssl.keystore.location", "ssl.keystore.certificate.chain")
 
 
 class ListenerSettings:
-    """The settings of one listener."""
+    """The settings of one listener. With a `mechanism`, `listener.name.LISTENER.MECHANISM.SETTING` comes first."""
 
-    def __init__(self, settings: Settings, address: ListenerAddress) -> None:
+    def __init__(self, settings: Settings, address: ListenerAddress, mechanism: str = "") -> None:
         self.name = address.name
         self.has_tls = address.protocol in ("SSL", "SASL_SSL")
         self.has_sasl = address.protocol.startswith("SASL_")
         self._settings = settings
+        self._address = address
+        self._mechanism = mechanism.lower()
+
+    def of_file(self, mechanism: str) -> ListenerSettings:
+        """The settings of a mechanism without what was set while the cluster runs: no request may make a node read a
+        file or an address (CVE-2025-27817)."""
+        return ListenerSettings(self._settings.with_dynamic({}), self._address, mechanism)
 
     def value(self, name: str) -> Value:
-        own = self._settings.of_listener(self.name, name)
-        return self._settings.value(name) if own is None else catalogue.parse(catalogue.broker_settings()[name], own)
+        """Raises UsageError."""
+        own = self._settings.of_listener(self.name, f"{self._mechanism}.{name}") if self._mechanism else None
+        if own is None:
+            own = self._settings.of_listener(self.name, name)
+        if own is None:
+            return self._settings.value(name)
+        try:
+            return catalogue.parse(catalogue.broker_settings()[name], own)
+        except catalogue.BadValue as error:
+            raise UsageError(f"listener {self.name}: {error}") from None
 
     def text(self, name: str) -> str:
         value = self.value(name)
@@ -70,8 +85,7 @@ class ListenerSettings:
 
     def plain_users(self) -> dict[str, Secret]:
         """The users of PLAIN and their passwords: the options `user_NAME="PASSWORD"` of its login module."""
-        options = self.login_module("PLAIN")
-        return {name.removeprefix("user_"): Secret(text) for name, text in options.items() if name.startswith("user_")}
+        return {name: Secret(text) for name, text in jaas.with_prefix(self.login_module("PLAIN"), "user_").items()}
 
     def login_module(self, mechanism: str) -> dict[str, str]:
         """The options of `listener.name.LISTENER.MECHANISM.sasl.jaas.config`. Raises UsageError."""

@@ -1,22 +1,16 @@
-"""The client's side of SASL: mechanism, user, and the tokens to exchange. No sockets here.
+"""The client's side of SASL: what every mechanism offers, and logins with a password. No sockets here.
 
-PLAIN (RFC 4616) sends name and password as they are; SCRAM (security/sasl/scram) proves the knowledge of the password.
+PLAIN (RFC 4616) sends name and password as they are; SCRAM (`scram.py`) proves the knowledge of the password.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Final, NamedTuple, Protocol
 
 from logctl.errors import UsageError
 from logctl.security.secrets import Secret
 
-SPOKEN: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
-_NOT_SPOKEN: Final = {
-    "GSSAPI": "Kerberos (GSSAPI)",
-    "OAUTHBEARER": "OAUTHBEARER",
-    "DELEGATION_TOKEN": "delegation tokens",
-}
+SPOKEN: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI", "AWS_MSK_IAM")
 
 
 class Dialogue(Protocol):
@@ -27,31 +21,56 @@ class Dialogue(Protocol):
     def respond(self, token: bytes) -> bytes | None: ...
 
 
+class SaslLogin(Protocol):
+    """A mechanism with its credentials."""
+
+    @property
+    def mechanism(self) -> str: ...
+
+    @property
+    def user(self) -> str:
+        """The name for messages."""
+
+    @property
+    def refusal_hint(self) -> str:
+        """What to check when a broker refuses the login."""
+
+    def dialogue(self, host: str) -> Dialogue:
+        """A new exchange with the broker at `host`. May wait for a KDC or an identity provider. Raises LogctlError."""
+
+
 class Login(NamedTuple):
-    """The user and mechanism of a login."""
+    """A login with a password. `is_token`: user and password are id and HMAC of a delegation token."""
 
     mechanism: str
     user: str
     password: Secret
+    is_token: bool = False
 
-    def dialogue(self, fresh_nonce: Callable[[], str] | None = None) -> Dialogue:
-        """A new exchange; `fresh_nonce` is for tests."""
+    @property
+    def refusal_hint(self) -> str:
+        if self.is_token:
+            return "the delegation token may have expired: see `logctl token list`"
+        return "check the name and the password; the broker does not say which of them is wrong"
+
+    def dialogue(self, host: str) -> Dialogue:
         if self.mechanism == "PLAIN":
-            return PlainDialogue(self.user, self.password)
-        from logctl.security.sasl.scram import ScramDialogue
+            return SingleMessage(b"\0".join((b"", self.user.encode(), self.password.reveal().encode())))
+        from logctl.security.sasl.scram import ScramDialogue, fresh_nonce
 
-        return ScramDialogue(self.mechanism, self.user, self.password, fresh_nonce or _nonce)
+        return ScramDialogue(self.mechanism, self.user, self.password, fresh_nonce, is_token=self.is_token)
 
 
-class PlainDialogue:
-    def __init__(self, user: str, password: Secret) -> None:
-        self._user = user
-        self._password = password
+class SingleMessage:
+    """The dialogue of a mechanism in which the client sends one message."""
+
+    def __init__(self, message: bytes) -> None:
+        self._message = message
 
     def first(self) -> bytes:
-        return b"\0".join((b"", self._user.encode(), self._password.reveal().encode()))
+        return self._message
 
-    def respond(self, token: bytes) -> None:
+    def respond(self, token: bytes) -> bytes | None:
         return None
 
 
@@ -64,13 +83,5 @@ def check_mechanism(mechanism: str | None) -> str:
         )
     named = mechanism.upper()
     if named not in SPOKEN:
-        said = _NOT_SPOKEN.get(named, mechanism)
-        raise UsageError(f"sasl.mechanism: logctl does not speak {said} yet", f"it speaks {', '.join(SPOKEN)}")
+        raise UsageError(f"sasl.mechanism: logctl does not speak {mechanism}", f"it speaks {', '.join(SPOKEN)}")
     return named
-
-
-def _nonce() -> str:
-    from base64 import b64encode
-    from os import urandom
-
-    return b64encode(urandom(24)).decode()

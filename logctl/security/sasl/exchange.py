@@ -1,7 +1,7 @@
 """The client's requests of a SASL login: SaslHandshake names the mechanism, then SaslAuthenticate carries its tokens
 (KIP-152). No sockets here.
 
-    exchange = SaslExchange(login, "kafka.example:9092")
+    exchange = SaslExchange(login, "kafka.example", "broker 1")
     request = exchange.begin()                   # after the versions are negotiated
     while request is not None:
         request = exchange.proceed(response)     # the response to the last request
@@ -20,21 +20,23 @@ from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
 from logctl.wire.schema import Message
 
 if TYPE_CHECKING:
-    from logctl.security.sasl.client import Login
+    from logctl.security.sasl.client import Dialogue, SaslLogin
 
 
 class SaslExchange:
-    """One login to a broker; `peer` names it in messages."""
+    """One login to the broker at `host`; `peer` names it in messages."""
 
-    def __init__(self, login: Login, peer: str) -> None:
+    def __init__(self, login: SaslLogin, host: str, peer: str) -> None:
         self._login = login
+        self._host = host
         self._peer = peer
-        self._tokens = login.dialogue()
+        self._tokens: Dialogue
         self._chosen = False
-        self._complete = False
         self.lifetime_ms = 0
 
     def begin(self) -> Message:
+        """The first request. May wait for a KDC or an identity provider. Raises LogctlError."""
+        self._tokens = self._login.dialogue(self._host)
         return SaslHandshakeRequest(mechanism=self._login.mechanism)
 
     def proceed(self, response: Any) -> Message | None:
@@ -81,7 +83,7 @@ class SaslExchange:
         return _named(
             AccessDenied(
                 f"{self._peer}: {self._login.user!r} could not log in with {self._login.mechanism}: {said}",
-                "check the name and the password; the broker does not say which of them is wrong",
+                self._login.refusal_hint,
             ),
             response.error_code,
         )

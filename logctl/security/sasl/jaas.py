@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from logctl.errors import UsageError
 
+SCRAM_MODULE: Final = "org.apache.kafka.common.security.scram.ScramLoginModule"
 _BETWEEN: Final = r"(?:\s|//[^\n]*|/\*.*?\*/)*"
 _TOKEN: Final = re.compile(
     _BETWEEN + r"""(?:(?P<quote>["'])(?P<quoted>(?:\\.|(?!(?P=quote))[^\\])*)(?P=quote)|(?P<bare>[^\s"'=;]+|[=;]))""",
@@ -42,6 +43,11 @@ def parse(text: str) -> Jaas:
         raise UsageError("sasl.jaas.config: its options are not all of the form name=value", _FORM)
     options = {rest[at][0]: rest[at + 2][0] for at in range(0, len(rest), 3)}
     return Jaas(tokens[0][0].rpartition(".")[2], options)
+
+
+def with_prefix(options: dict[str, str], prefix: str) -> dict[str, str]:
+    """The options whose names begin so, such as `user_ann`, by the rest of their names."""
+    return {name.removeprefix(prefix): value for name, value in options.items() if name.startswith(prefix)}
 
 
 def _tokens(text: str) -> list[tuple[str, bool]]:

@@ -12,7 +12,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import NamedTuple, Protocol
 
-from logctl.security.sasl.scram_server import ScramCredential, ScramServer
 from logctl.security.secrets import Secret, same_secret
 
 
@@ -20,25 +19,29 @@ class LoginFailed(Exception):
     """The login is refused; the text is for the client."""
 
 
+class Authenticated(NamedTuple):
+    """The result of a login. `expires_ms`: the end of its credential. `by_token`: that is a delegation token."""
+
+    user: str
+    expires_ms: int | None = None
+    by_token: bool = False
+
+
+class ServerExchange(Protocol):
+    """One login by one mechanism. `result` is set once it has succeeded. `respond` raises ValueError for whatever is no
+    proof, or LoginFailed where the client may learn the reason."""
+
+    result: Authenticated | None
+
+    def respond(self, token: bytes, now_ms: int) -> bytes: ...
+
+
 class LoginRules(NamedTuple):
-    """`plain_users`: passwords by name, for PLAIN. `credential(user, mechanism)`: what is stored for SCRAM.
-    `session_max_ms`: after which a client must log in again; 0 for never."""
+    """`mechanisms`: by name, what begins a login. `session_max_ms`: after which a client must log in again; 0 for
+    never."""
 
-    mechanisms: tuple[str, ...]
-    plain_users: Mapping[str, Secret]
-    credential: Callable[[str, str], ScramCredential | None]
-    fresh_nonce: Callable[[], str]
-    secret: bytes
-    """Unknown users get a salt made of it, so that they look like known ones."""
+    mechanisms: Mapping[str, Callable[[], ServerExchange]]
     session_max_ms: int = 0
-
-
-class _Exchange(Protocol):
-    """`user` is set once the exchange has succeeded. `respond` raises ValueError for whatever is no proof."""
-
-    user: str | None
-
-    def respond(self, token: bytes) -> bytes: ...
 
 
 class LoginSession:
@@ -48,11 +51,17 @@ class LoginSession:
         self.rules = rules
         self.user: str | None = None
         """The user who has logged in."""
-        self.failed = False
+        self.by_token = False
+        self.failure = ""
+        """Why the last login was refused."""
         self.ends_ms: int | None = None
         """When the client must have logged in again."""
         self._mechanism = ""
-        self._exchange: _Exchange | None = None
+        self._exchange: ServerExchange | None = None
+
+    @property
+    def failed(self) -> bool:
+        return bool(self.failure)
 
     @property
     def may_begin(self) -> bool:
@@ -66,13 +75,13 @@ class LoginSession:
     def choose(self, mechanism: str) -> bool:
         """Begin a login. False when the listener does not offer the mechanism."""
         if mechanism not in self.rules.mechanisms:
-            self.failed = True
+            self.failure = "the listener does not offer its mechanism"
             return False
         if self.user is not None and mechanism != self._mechanism:
-            self.failed = True
+            self.failure = "a session is renewed with the mechanism that has begun it"
             return False
         self._mechanism = mechanism
-        self._exchange = _exchange(mechanism, self.rules)
+        self._exchange = self.rules.mechanisms[mechanism]()
         return True
 
     @property
@@ -85,40 +94,41 @@ class LoginSession:
         exchange = self._exchange
         assert exchange is not None
         try:
-            answer = exchange.respond(token)
+            answer = exchange.respond(token, now_ms)
         except ValueError:
-            reason = f"Authentication failed: invalid credentials with SASL mechanism {self._mechanism}"
-            raise self._refused(reason) from None
-        if exchange.user is not None:
-            if self.user not in (None, exchange.user):
-                raise self._refused("Authentication failed: a session is renewed by the user who has begun it")
-            self.user, self._exchange = exchange.user, None
-            self.ends_ms = now_ms + self.rules.session_max_ms if self.rules.session_max_ms else None
+            raise self._refused(f"invalid credentials with SASL mechanism {self._mechanism}") from None
+        except LoginFailed as failure:
+            raise self._refused(str(failure)) from None
+        if exchange.result is not None:
+            self._begin_session(exchange.result, now_ms)
         return answer
 
+    def _begin_session(self, result: Authenticated, now_ms: int) -> None:
+        if self.user not in (None, result.user):
+            raise self._refused("a session is renewed by the user who has begun it")
+        if result.expires_ms is not None and result.expires_ms <= now_ms:
+            raise self._refused("the token has expired")
+        self.user, self.by_token, self._exchange = result.user, result.by_token, None
+        latest_ms = now_ms + self.rules.session_max_ms if self.rules.session_max_ms else None
+        self.ends_ms = min((end for end in (latest_ms, result.expires_ms) if end is not None), default=None)
+
     def _refused(self, reason: str) -> LoginFailed:
-        self.failed, self._exchange = True, None
-        return LoginFailed(reason)
-
-
-def _exchange(mechanism: str, rules: LoginRules) -> _Exchange:
-    if mechanism == "PLAIN":
-        return PlainServer(rules.plain_users)
-    return ScramServer(mechanism, lambda user: rules.credential(user, mechanism), rules.fresh_nonce(), rules.secret)
+        self.failure, self._exchange = reason, None
+        return LoginFailed(f"Authentication failed: {reason}")
 
 
 class PlainServer:
     """PLAIN (RFC 4616): one token with name and password. An authorization id other than the name is refused."""
 
     def __init__(self, users: Mapping[str, Secret]) -> None:
-        self.user: str | None = None
+        self.result: Authenticated | None = None
         self._users = users
 
-    def respond(self, token: bytes) -> bytes:
+    def respond(self, token: bytes, now_ms: int) -> bytes:
         acting_as, user, password = token.decode().split("\0")
         known = self._users.get(user)
         right = same_secret(known or Secret(""), password)
         if known is None or not right or not user or acting_as not in ("", user):
             raise ValueError
-        self.user = user
+        self.result = Authenticated(user)
         return b""

@@ -18,6 +18,7 @@ import base64
 import binascii
 import hashlib
 import hmac
+import os
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Final
@@ -32,7 +33,13 @@ FEWEST_ITERATIONS: Final = 4096
 MOST_ITERATIONS: Final = 10_000_000
 """More would keep this side busy for seconds at the word of somebody who has not proven anything yet."""
 
+TOKEN_EXTENSION: Final = "tokenauth=true"
+"""In the first message: the user is the id of a delegation token (KIP-48)."""
 _GS2: Final = "n,,"
+
+
+def fresh_nonce() -> str:
+    return base64.b64encode(os.urandom(24)).decode()
 
 
 class ScramDialogue:
@@ -41,11 +48,15 @@ class ScramDialogue:
     `fresh_nonce` makes a new unpredictable text without commas for each call.
     """
 
-    def __init__(self, mechanism: str, user: str, password: Secret, fresh_nonce: Callable[[], str]) -> None:
+    def __init__(
+        self, mechanism: str, user: str, password: Secret, fresh_nonce: Callable[[], str], *, is_token: bool = False
+    ) -> None:
         self._hash = HASHES[mechanism]
         self._password = password
         self._nonce = fresh_nonce()
         self._bare = f"n={user.replace('=', '=3D').replace(',', '=2C')},r={self._nonce}"
+        if is_token:
+            self._bare += f",{TOKEN_EXTENSION}"
         self._expected_signature: bytes | None = None
 
     def first(self) -> bytes:

@@ -13,18 +13,21 @@ import re
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from logctl.security.sasl.scram import HASHES
+from logctl.security.sasl.login_session import Authenticated
+from logctl.security.sasl.scram import HASHES, TOKEN_EXTENSION
 
 _FIRST: Final = re.compile(
-    r"(?P<header>n,(?:a=(?P<acting_as>[^,]*))?,)(?P<bare>n=(?P<user>[^,]+),r=(?P<nonce>[!-+\--~]+))"
+    r"(?P<header>n,(?:a=(?P<acting_as>[^,]*))?,)(?P<bare>n=(?P<user>[^,]+),r=(?P<nonce>[!-+\--~]+)"
+    r"(?P<extensions>(?:,[A-Za-z]+=[^,]*)*))"
 )
 _FINAL: Final = re.compile(r"(?P<without_proof>c=(?P<header>[^,]+),r=(?P<nonce>[^,]+)),p=(?P<proof>[^,]+)")
 _ITERATIONS: Final = 8192
 
 
 class ScramCredential(NamedTuple):
-    """What is stored of a password."""
+    """What is stored of a password, and what a login with it results in."""
 
+    result: Authenticated
     salt: bytes
     stored_key: bytes
     server_key: bytes
@@ -32,20 +35,21 @@ class ScramCredential(NamedTuple):
 
 
 class ScramServer:
-    """One login: `respond` to the client's first and final message. `find` answers the credential of a user."""
+    """One login: `respond` to the client's first and final message. `find(name, is_token)` returns the credential of a
+    user or a delegation token. Unknown users get a salt made of `secret`."""
 
     def __init__(
-        self, mechanism: str, find: Callable[[str], ScramCredential | None], nonce: str, secret: bytes
+        self, mechanism: str, find: Callable[[str, bool], ScramCredential | None], nonce: str, secret: bytes
     ) -> None:
-        self.user: str | None = None
+        self.result: Authenticated | None = None
         self._hash = HASHES[mechanism]
         self._find = find
         self._nonce = nonce
         self._secret = secret
-        self._claimed = self._header = self._transcript = ""
+        self._header = self._transcript = self._client_nonce = ""
         self._credential: ScramCredential | None = None
 
-    def respond(self, token: bytes) -> bytes:
+    def respond(self, token: bytes, now_ms: int) -> bytes:
         """Raises ValueError for whatever does not prove the password."""
         text = token.decode()
         return self._offer(text) if self._credential is None else self._verify(text, self._credential)
@@ -53,13 +57,13 @@ class ScramServer:
     def _offer(self, text: str) -> bytes:
         found = _FIRST.fullmatch(text)
         if found is None:
-            raise ValueError("not a first message without extensions")
+            raise ValueError("not a first message")
         user = _name(found["user"])
         if found["acting_as"] and _name(found["acting_as"]) != user:
             raise ValueError("acting as another user")
-        self._claimed, self._header = user, found["header"]
-        self._credential = self._find(user) or self._invented(user)
-        self._nonce = found["nonce"] + self._nonce
+        self._header = found["header"]
+        self._credential = self._find(user, TOKEN_EXTENSION in found["extensions"].split(",")) or self._invented(user)
+        self._client_nonce, self._nonce = found["nonce"], found["nonce"] + self._nonce
         salt = base64.b64encode(self._credential.salt).decode()
         first = f"r={self._nonce},s={salt},i={self._credential.iterations}"
         self._transcript = f"{found['bare']},{first}"
@@ -68,7 +72,7 @@ class ScramServer:
     def _verify(self, text: str, credential: ScramCredential) -> bytes:
         found = _FINAL.fullmatch(text)
         # librdkafka before 2.6.1 repeats its own nonce in front. Both are there, so the message is no older one.
-        if found is None or not found["nonce"].endswith(self._nonce):
+        if found is None or found["nonce"] not in (self._nonce, self._client_nonce + self._nonce):
             raise ValueError("not the final message of this exchange")
         if base64.b64decode(found["header"], validate=True) != self._header.encode():
             raise ValueError("another header than in the first message")
@@ -78,14 +82,14 @@ class ScramServer:
         client_key = bytes(a ^ b for a, b in zip(proof, signature, strict=True))
         if not hmac.compare_digest(hashlib.new(self._hash, client_key).digest(), credential.stored_key):
             raise ValueError("the proof is wrong")
-        self.user = self._claimed
+        self.result = credential.result
         return b"v=" + base64.b64encode(hmac.digest(credential.server_key, message, self._hash))
 
     def _invented(self, user: str) -> ScramCredential:
         """For an unknown user. No password has this stored key."""
         salt = hmac.digest(self._secret, f"{self._hash} {user}".encode(), "sha256")[:24]
         key = hmac.digest(self._secret, salt, self._hash)
-        return ScramCredential(salt, key, key, _ITERATIONS)
+        return ScramCredential(Authenticated(user), salt, key, key, _ITERATIONS)
 
 
 def _name(text: str) -> str:

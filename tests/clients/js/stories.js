@@ -94,7 +94,20 @@ async function administer({ topic }) {
   return { created, partitions: topics[0].partitions.length, ends: ends.length, gone: !left.includes(topic) }
 }
 
-const verbs = { produce, consume, share, administer }
+// The topics that a login sees; null when it is refused.
+async function login({ ssl, token, ...sasl }) {
+  sasl.oauthBearerProvider = async () => ({ value: token })
+  const admin = new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING, retry: { retries: 0 }, ssl, sasl }).admin()
+  try {
+    await admin.connect()
+  } catch (error) {
+    if (/authentication failed/i.test(error.message)) return null
+    throw error
+  }
+  return admin.listTopics()
+}
+
+const verbs = { produce, consume, share, administer, login }
 verbs[verb](JSON.parse(json)).then(
   (outcome) => process.stdout.write(`${JSON.stringify(outcome)}\n`, () => process.exit(0)),
   (error) => {

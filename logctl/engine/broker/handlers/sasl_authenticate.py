@@ -1,10 +1,10 @@
-"""SaslAuthenticate (36), versions 0 to 2: the tokens of a login with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.
+"""SaslAuthenticate (36), versions 0 to 2: the tokens of a login with PLAIN, SCRAM, OAUTHBEARER or GSSAPI.
 
 A failed login is SASL_AUTHENTICATION_FAILED, with the same words for an unknown user and a wrong password; the answer
 is held back for `connection.failed.authentication.delay.ms`, and closes the connection. From version 1 on, the answer
-has the time after which the client must log in again (KIP-368).
+has the time after which the client must log in again (KIP-368): at the latest when its token expires.
 
-Not implemented: GSSAPI, OAUTHBEARER, delegation tokens.
+Not implemented: unsigned tokens of OAUTHBEARER.
 """
 
 from __future__ import annotations
@@ -36,6 +36,6 @@ def handle(broker: Broker, request: Request[SaslAuthenticateRequest], now_ms: in
         return SaslAuthenticateResponse(error_code=code, error_message=str(failure), auth_bytes=b"")
     response = SaslAuthenticateResponse(error_message=None, auth_bytes=token)
     if not login.chosen:
-        peer.principal = f"User:{login.user}"
-        response.session_lifetime_ms = login.rules.session_max_ms
+        peer.principal, peer.by_token = f"User:{login.user}", login.by_token
+        response.session_lifetime_ms = 0 if login.ends_ms is None else login.ends_ms - now_ms
     return response

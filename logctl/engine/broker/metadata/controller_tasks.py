@@ -1,4 +1,4 @@
-"""Periodic tasks of the active controller: session expiry, preferred leaders, unclean elections.
+"""Periodic tasks of the active controller: session expiry, preferred leaders, unclean elections, expired tokens.
 
 Theory of operation
 -------------------
@@ -51,6 +51,7 @@ class ControllerTasks:
         self._probe_ms = 0
         self._rebalance_ms = 0
         self._unclean_election_ms = 0
+        self._token_expiry_ms: int | None = None
 
     def tick(self, now_ms: int) -> None:
         """Do what is due."""
@@ -72,6 +73,11 @@ class ControllerTasks:
         if now_ms >= self._unclean_election_ms:
             self._unclean_election_ms = now_ms + self._settings.integer("unclean.leader.election.interval.ms")
             self._decide(fill_leaderless, self._elected)
+        if self._token_expiry_ms is not None and now_ms >= self._token_expiry_ms:
+            from logctl.engine.controller.delegation_tokens import remove_expired  # loads OpenSSL
+
+            self._token_expiry_ms = now_ms + self._settings.integer("delegation.token.expiry.check.interval.ms")
+            self._decide(remove_expired)
 
     def _extend_sessions(self, now_ms: int) -> None:
         """This node was busy or suspended for several heartbeats: extend all sessions by that time."""
@@ -92,7 +98,8 @@ class ControllerTasks:
         silent_ms = self.sessions.next_silence_ms(image, self._heartbeat_missed_ms())
         probe_ms = None if silent_ms is None else max(silent_ms, self._probe_ms)
         ends_ms = self.sessions.next_end_ms(image)
-        return min(due for due in (self._rebalance_ms, self._unclean_election_ms, probe_ms, ends_ms) if due is not None)
+        periodic_ms = self._rebalance_ms, self._unclean_election_ms, self._token_expiry_ms
+        return min(due for due in (*periodic_ms, probe_ms, ends_ms) if due is not None)
 
     def _probe(self, now_ms: int) -> None:
         image = self._metadata.image
@@ -117,6 +124,7 @@ class ControllerTasks:
         self._probed_brokers = None
         unfenced = [one.broker_id for one in self._metadata.image.brokers.values() if not one.fenced]
         self.sessions.begin(unfenced, now_ms)
+        self._token_expiry_ms = now_ms if self._metadata.rules.tokens.secret_key else None
         self._rebalance_ms = now_ms + self._balance_period_ms()
         self._unclean_election_ms = now_ms + self._settings.integer("unclean.leader.election.interval.ms")
 

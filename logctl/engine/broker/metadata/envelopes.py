@@ -23,7 +23,7 @@ _VERSION_BYTES: Final = 2
 def envelope_of(request: Request[Any]) -> EnvelopeRequest:
     frame = request_frame(request.api_key, request.version, request.correlation_id, request.client_id, request.body)
     kind, _, name = request.peer.principal.partition(":")
-    principal = DefaultPrincipalData(kind, name, False).encode(_PRINCIPAL_VERSION)
+    principal = DefaultPrincipalData(kind, name, request.peer.by_token).encode(_PRINCIPAL_VERSION)
     return EnvelopeRequest(
         request_data=frame[LENGTH.size :],
         request_principal=_PRINCIPAL_VERSION.to_bytes(_VERSION_BYTES) + principal,
@@ -50,6 +50,7 @@ def request_in(envelope: Request[EnvelopeRequest]) -> Request[Any]:
             f"{principal.type}:{principal.name}",
             is_node=True,
             is_forwarded=True,
+            by_token=principal.token_authenticated,
         )
         return read_request(memoryview(body.request_data), client, envelope.received_ms)
     except (ValueError, MalformedMessage) as problem:

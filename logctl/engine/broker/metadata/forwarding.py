@@ -25,8 +25,10 @@ if TYPE_CHECKING:
     from logctl.engine.broker.request import Request
     from logctl.wire.schema import Message
 
-FORWARDED: Final = frozenset((19, 20, 30, 31, 33, 37, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81, 94))
-"""CreateTopics, DeleteTopics, CreateAcls, DeleteAcls, AlterConfigs, CreatePartitions, ElectLeaders,
+_OF_TOKENS: Final = frozenset((38, 39, 40))
+"""Create-, Renew- and ExpireDelegationToken, which always need the client's principal."""
+FORWARDED: Final = _OF_TOKENS.union((19, 20, 30, 31, 33, 37, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81, 94))
+"""Also CreateTopics, DeleteTopics, CreateAcls, DeleteAcls, AlterConfigs, CreatePartitions, ElectLeaders,
 IncrementalAlterConfigs, AlterPartitionReassignments, ListPartitionReassignments, AlterClientQuotas,
 AlterUserScramCredentials, DescribeQuorum, UpdateFeatures, UnregisterBroker, AddRaftVoter, RemoveRaftVoter,
 UnregisterController."""
@@ -83,7 +85,7 @@ class Forwarding:
             self._later(pending)
             return
         request = pending.request
-        if self._keeps_principal():
+        if request.api_key in _OF_TOKENS or self._keeps_principal():
             envelope = envelope_of(request)
             self._transport.ask(leader, "forward", envelope, lambda response: self._opened(pending, response))
             return

@@ -1,0 +1,177 @@
+"""Delegation tokens (KIP-48): list, create, renew and expire.
+
+The secret of a token is never shown or journalled. A new one is written to a file of client properties; later commands
+name a token by its id and get the secret from the cluster.
+"""
+
+from __future__ import annotations
+
+import os
+from base64 import b64encode
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from logctl import local
+from logctl.admin.changes.executor import Outcomes
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
+from logctl.admin.cluster.capabilities import need
+from logctl.admin.cluster.deadline import Backoff, Deadline
+from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.admin.listings.units import duration_text
+from logctl.errors import OperationFailed, UsageError
+from logctl.files.text import reason
+from logctl.security.sasl import jaas
+from logctl.wire import errors
+from logctl.wire.api import API
+from logctl.wire.messages.create_delegation_token import CreatableRenewers, CreateDelegationTokenRequest
+from logctl.wire.messages.describe_delegation_token import DescribedDelegationToken, DescribeDelegationTokenRequest
+from logctl.wire.messages.expire_delegation_token import ExpireDelegationTokenRequest
+from logctl.wire.messages.renew_delegation_token import RenewDelegationTokenRequest
+from logctl.wire.schema import Message
+
+UNSET_MS: Final = -1
+"""As a lifetime or a renewal: the longest that the cluster allows. As an expiry: at once."""
+_HINTS: Final = {
+    errors.DELEGATION_TOKEN_AUTH_DISABLED: "give all brokers the same delegation.token.secret.key",
+    errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: "log in with SASL or a client certificate, and not with a token",
+    errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED: "a token for another owner needs create-tokens on that user",
+    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as its owner, its requester or one of its renewers",
+    errors.DELEGATION_TOKEN_EXPIRED: "make a new one with `logctl token create`",
+}
+
+
+def list_tokens(cluster: Cluster, deadline: Deadline) -> dict[str, DescribedDelegationToken]:
+    """The tokens that the user may see, by id."""
+    response = _ask(cluster, DescribeDelegationTokenRequest(owners=None), deadline)
+    return {token.token_id: token for token in response.tokens}
+
+
+def _ask(cluster: Cluster, request: Message, deadline: Deadline) -> Any:
+    need(cluster, API[request.api_key].name, deadline)
+    response = cluster.ask(request, deadline)
+    if response.error_code:
+        raise refusal("delegation tokens", response.error_code, hint=_HINTS.get(response.error_code, ""))
+    return response
+
+
+def _state(token: DescribedDelegationToken) -> State:
+    owner = f"{token.principal_type}:{token.principal_name}"
+    return {"issued": True, "id": token.token_id, "owner": owner, "expires_ms": token.expiry_timestamp}
+
+
+def observe_tokens(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    return ObservedStates({name: _state(token) for name, token in list_tokens(cluster, deadline).items()}, {})
+
+
+def observe_token_files(cluster: Cluster, paths: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    """The token in each file, as the cluster has it."""
+    known = observe_tokens(cluster, (), deadline).states
+    found = {path: known.get(_id_in(path), {"issued": False}) for path in paths if os.path.lexists(path)}
+    return ObservedStates(found, {})
+
+
+def _id_in(path: str) -> str:
+    try:
+        return jaas.parse(local.read_properties(Path(path))["sasl.jaas.config"]).options["username"]
+    except (KeyError, UsageError):
+        return ""
+
+
+class CreateToken(NamedTuple):
+    """A new token in the file at `path`. Without an `owner` it is the user's own."""
+
+    path: str
+    owner: str | None
+    renewers: tuple[str, ...]
+    lifetime_ms: int
+    mechanism: str
+
+    def check(self) -> None:
+        for principal in self.renewers if self.owner is None else (self.owner, *self.renewers):
+            if not principal.startswith("User:") or principal == "User:":
+                raise UsageError(f"{principal!r} is no principal", "write it as User:NAME")
+
+    def wants(self) -> Wants:
+        return Wants(looks=(Resource("token-file", self.path),))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        [resource] = self.wants().looks
+        if snapshot.states[resource] is not None:
+            raise UsageError(f"{self.path} exists already", "name a new file")
+        title = f"create a delegation token{f' for {self.owner}' if self.owner else ''} in {self.path}"
+        step = Step("token.create", title, self._asdict())
+        return Plan(title, (Change(resource, None, {"issued": True}),), (step,), wants=self.wants())
+
+
+class ChangeTokenExpiry(NamedTuple):
+    """`verb`: renew or expire. The token then ends `period_ms` from now."""
+
+    verb: str
+    token_id: str
+    period_ms: int
+
+    def check(self) -> None:
+        """Any text may be an id."""
+
+    def wants(self) -> Wants:
+        return Wants(looks=(Resource("token", self.token_id),))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        [resource] = self.wants().looks
+        seen = snapshot.states[resource]
+        if seen is None:
+            raise _unknown(self.token_id)
+        title = f"{self.verb} delegation token {self.token_id} of {seen['owner']}"
+        if self.period_ms != UNSET_MS:
+            title += f": it ends in {duration_text(self.period_ms)}"
+        risk = Risk.DESTRUCTIVE if self.verb == "expire" else Risk.SAFE
+        before = {"owner": seen["owner"]}
+        after = None if (self.verb, self.period_ms) == ("expire", UNSET_MS) else before
+        step = Step(f"token.{self.verb}", title, self._asdict(), risk)
+        return Plan(title, (Change(resource, before, after),), (step,), wants=self.wants())
+
+
+def _unknown(token_id: str) -> OperationFailed:
+    return OperationFailed(f"delegation token {token_id} does not exist, or is not yours", "see `logctl token list`")
+
+
+def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    """A token whose file cannot be written is expired again."""
+    wanted = CreateToken(**arguments)
+    if dry:
+        return {}
+    renewers = [CreatableRenewers(*principal.split(":", 1)) for principal in wanted.renewers]
+    request = CreateDelegationTokenRequest(renewers=renewers, max_lifetime_ms=wanted.lifetime_ms)
+    if wanted.owner:
+        request.owner_principal_type, request.owner_principal_name = wanted.owner.split(":", 1)
+    token = _ask(cluster, request, deadline)
+    login = f'username="{token.token_id}" password="{b64encode(token.hmac).decode()}" tokenauth="true"'
+    text = f"sasl.mechanism={wanted.mechanism}\nsasl.jaas.config={jaas.SCRAM_MODULE} required {login};\n"
+    try:
+        local.write_private(Path(wanted.path), text)
+    except OSError as error:
+        _ask(cluster, ExpireDelegationTokenRequest(token.hmac, UNSET_MS), deadline)
+        raise OperationFailed(f"{wanted.path} cannot be written: {reason(error)}", "no token was kept") from None
+    return {Resource("token-file", wanted.path): None}
+
+
+def change_expiry(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    """Waits until the broker shows the expiry that the controller has answered: the plan cannot name it."""
+    verb, token_id, period_ms = ChangeTokenExpiry(**arguments)
+    if dry:
+        return {}
+    token = list_tokens(cluster, deadline).get(token_id)
+    if token is None:
+        raise _unknown(token_id)
+    kind = RenewDelegationTokenRequest if verb == "renew" else ExpireDelegationTokenRequest
+    expiry_ms = _ask(cluster, kind(token.hmac, period_ms), deadline).expiry_timestamp_ms
+    backoff = Backoff()
+    while token is not None and token.expiry_timestamp != expiry_ms and not deadline.expired:
+        backoff.pause(deadline)
+        token = list_tokens(cluster, deadline).get(token_id)
+    return {Resource("token", token_id): None}
+
+
+ACTIONS: Final = {"create": create, "renew": change_expiry, "expire": change_expiry}

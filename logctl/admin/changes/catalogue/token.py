@@ -1,0 +1,79 @@
+"""Changes of delegation tokens."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Annotated, Final, Literal
+
+from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.registry import change
+from logctl.admin.changes.risk import Risk
+from logctl.errors import UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Operation
+
+TokenId = Annotated[str, Argument("The id, as `logctl token list` shows it.", "TOKEN")]
+_LONGEST_MS: Final = 2**62
+
+
+@change(example={"file": "job.properties", "lifetime": "12h", "renewer": ["User:scheduler"]})
+def create(
+    file: Annotated[str, Argument("A new file for the login, as client properties; only you can read it.", "FILE")],
+    *,
+    owner: Annotated[str | None, Argument("The user that it logs in as; you if not given.", "PRINCIPAL")] = None,
+    renewer: Annotated[tuple[str, ...], Argument("Another user that may renew and expire it.", "PRINCIPAL")] = (),
+    lifetime: Annotated[str | None, Argument("How long it can be renewed: 12h, 7d.", "DURATION")] = None,
+    mechanism: Annotated[
+        Literal["SCRAM-SHA-256", "SCRAM-SHA-512"], Argument("A mechanism that the listener offers.")
+    ] = "SCRAM-SHA-512",
+) -> Operation:
+    """Create a delegation token: a login for a job, which ends by itself.
+
+    Replaces kafka-delegation-tokens --create.
+    """
+    from logctl.admin.access.tokens import CreateToken
+
+    return CreateToken(os.path.abspath(os.path.expanduser(file)), owner, renewer, _period_ms(lifetime), mechanism)
+
+
+@change(example={"token": "Xk3mJ0a2QeyT8uVw1bZc9A"})
+def renew(
+    token: TokenId,
+    *,
+    period: Annotated[str | None, Argument("From now; the most that is allowed if not given.", "DURATION")] = None,
+) -> Operation:
+    """Give a delegation token a later expiry, within its lifetime.
+
+    Replaces kafka-delegation-tokens --renew.
+    """
+    from logctl.admin.access.tokens import ChangeTokenExpiry
+
+    return ChangeTokenExpiry("renew", token, _period_ms(period))
+
+
+@change(risk=Risk.DESTRUCTIVE, example={"token": "Xk3mJ0a2QeyT8uVw1bZc9A"})
+def expire(
+    token: TokenId,
+    *,
+    after: Annotated[str | None, Argument("From now; at once if not given.", "DURATION")] = None,
+) -> Operation:
+    """End a delegation token. Connections that have logged in with it stay open.
+
+    Replaces kafka-delegation-tokens --expire.
+    """
+    from logctl.admin.access.tokens import ChangeTokenExpiry
+
+    return ChangeTokenExpiry("expire", token, _period_ms(after))
+
+
+def _period_ms(text: str | None) -> int:
+    from logctl.admin.access.tokens import UNSET_MS
+    from logctl.admin.configs.amounts import span_ms
+
+    if text is None:
+        return UNSET_MS
+    period_ms = span_ms(text)
+    if period_ms is None or not 1 <= period_ms < _LONGEST_MS:
+        raise UsageError(f"{text!r} is not a duration", "write it as 30m, 12h or 7d")
+    return int(period_ms)

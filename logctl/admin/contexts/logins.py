@@ -1,0 +1,130 @@
+"""From client properties to the login of each SASL mechanism.
+
+Java's clients have credentials as options of `sasl.jaas.config`, librdkafka as properties of their own. Where both are
+given, the later one counts.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from logctl.errors import UsageError
+from logctl.security.sasl import jaas
+from logctl.security.sasl.client import Login, SaslLogin, check_mechanism
+from logctl.security.secret_sources import WAYS, Ask, expanded, is_reference, resolve
+from logctl.security.secrets import Secret
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.properties import MergedProperties
+    from logctl.security.sasl.oauth import TokenSource
+
+_JAAS: Final = "sasl.jaas.config"
+_TOKEN_COMMAND: Final = "logctl.oauth.token.command"
+_MODULES: Final = {
+    "PlainLoginModule": ("PLAIN",),
+    "ScramLoginModule": ("SCRAM-SHA-256", "SCRAM-SHA-512"),
+    "OAuthBearerLoginModule": ("OAUTHBEARER",),
+    "Krb5LoginModule": ("GSSAPI",),
+    "IAMLoginModule": ("AWS_MSK_IAM",),
+}
+
+
+def login_of(values: MergedProperties, ask: Ask) -> SaslLogin:
+    """Raises UsageError naming the property."""
+    given = _LoginProperties(values, ask)
+    return {"OAUTHBEARER": _oauth, "GSSAPI": _kerberos, "AWS_MSK_IAM": _msk_iam}.get(given.mechanism, _password)(given)
+
+
+class _LoginProperties:
+    """Properties together with the options of the login module."""
+
+    def __init__(self, values: MergedProperties, ask: Ask) -> None:
+        self.values = values
+        self.ask = ask
+        text = values[_JAAS].value if _JAAS in values else ""
+        if is_reference(text):
+            text = resolve(text, _JAAS, ask).reveal()
+        module, self.options = jaas.parse(text) if text else jaas.Jaas("", {})
+        is_kerberos = module == "Krb5LoginModule" or "sasl.kerberos.service.name" in values
+        self.mechanism = check_mechanism(values.text("sasl.mechanism") or ("GSSAPI" if is_kerberos else None))
+        if module and self.mechanism not in _MODULES.get(module, ()):
+            raise UsageError(f"{values[_JAAS].origin}: {_JAAS} names {module}, which is not for {self.mechanism}")
+
+    def text(self, name: str, option: str = "") -> str:
+        if self._is_in_module(name, option):
+            return expanded(self.options[option], f"{_JAAS}: {option}")
+        return self.values.text(name) or ""
+
+    def secret(self, name: str, option: str) -> Secret | None:
+        if self._is_in_module(name, option):
+            return resolve(self.options[option], f"{_JAAS}: {option}", self.ask)
+        return self.values.secret(name, self.ask)
+
+    def _is_in_module(self, name: str, option: str) -> bool:
+        return option in self.options and self.values.latest(name, _JAAS) == _JAAS
+
+
+def _password(given: _LoginProperties) -> SaslLogin:
+    user, password = given.text("sasl.username", "username"), given.secret("sasl.password", "password")
+    if not user:
+        raise UsageError(f"{given.mechanism} needs a name to log in with", f"set sasl.username, or {_JAAS}")
+    if password is None:
+        try:
+            password = Secret(given.ask(f"password of {user}"))
+        except UsageError as error:
+            hint = f"set sasl.password to {WAYS}"
+            raise UsageError(f"no password was given for {user}: {error.message}", hint) from None
+    return Login(given.mechanism, user, password, is_token=given.options.get("tokenauth", "").lower() == "true")
+
+
+def _kerberos(given: _LoginProperties) -> SaslLogin:
+    from logctl.security.sasl.kerberos import KerberosLogin
+
+    options = given.options | {
+        "principal": given.text("sasl.kerberos.principal", "principal"),
+        "keyTab": given.text("sasl.kerberos.keytab", "keyTab"),
+    }
+    return KerberosLogin(given.text("sasl.kerberos.service.name", "serviceName") or "kafka", options)
+
+
+def _oauth(given: _LoginProperties) -> SaslLogin:
+    from logctl.security.sasl.oauth import OAuthLogin
+
+    pairs = (pair.partition("=") for pair in given.text("sasl.oauthbearer.extensions").split(",") if pair.strip())
+    extensions = {name.strip(): value.strip() for name, _, value in pairs}
+    return OAuthLogin(_token_source(given), jaas.with_prefix(given.options, "extension_") | extensions)
+
+
+def _token_source(given: _LoginProperties) -> TokenSource:
+    from logctl.security.sasl.oauth import ENDPOINT, from_command, from_endpoint
+
+    source = given.values.latest(ENDPOINT, _TOKEN_COMMAND)
+    if source is None:
+        raise UsageError("OAUTHBEARER needs a source of tokens", f"set {ENDPOINT} or {_TOKEN_COMMAND}")
+    if source == ENDPOINT:
+        return from_endpoint(
+            given.text(ENDPOINT),
+            given.text("sasl.oauthbearer.client.credentials.client.id", "clientId"),
+            given.secret("sasl.oauthbearer.client.credentials.client.secret", "clientSecret") or Secret(""),
+            given.text("sasl.oauthbearer.scope", "scope"),
+            given.text("https.ca.location"),
+        )
+    command = given.values[_TOKEN_COMMAND]
+    if command.is_from_file:
+        raise UsageError(
+            f"{command.origin}: a properties file may not name a command, because such files are passed around",
+            f"give {_TOKEN_COMMAND} with -X, or in a context",
+        )
+    return from_command(given.text(_TOKEN_COMMAND))
+
+
+def _msk_iam(given: _LoginProperties) -> SaslLogin:
+    from logctl.security.sasl.msk_iam import MskIamLogin
+
+    if "awsRoleArn" in given.options:
+        raise UsageError(f"{_JAAS}: awsRoleArn is not supported", "name a profile with that role_arn: aws.profile")
+    return MskIamLogin(
+        given.text("aws.profile", "awsProfileName"),
+        given.text("aws.region"),
+        instance_metadata=given.text("aws.instance.metadata").lower() == "true",
+    )

@@ -1,0 +1,73 @@
+"""AWS_MSK_IAM, the client's side: one message with a presigned request (Signature Version 4) to connect to the broker.
+
+botocore finds the credentials as the AWS command line does, and signs.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any, Final
+from urllib.parse import parse_qsl, urlsplit
+
+from logctl.errors import AccessDenied, UsageError
+from logctl.security.sasl.client import SingleMessage
+
+try:
+    from botocore.auth import SigV4QueryAuth
+    from botocore.awsrequest import AWSRequest
+    from botocore.exceptions import BotoCoreError, ClientError
+    from botocore.session import Session
+except ImportError:
+    raise UsageError(
+        "AWS_MSK_IAM needs the package botocore, which is not installed",
+        "install logctl with its extra: pip install '.[aws]'",
+    ) from None
+
+_REGION_IN_HOST: Final = re.compile(r"\.kafka(?:-serverless)?\.([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$")
+_SIGNATURE_LIFETIME_S: Final = 300
+
+
+class MskIamLogin:
+    """`profile` and `region` may be empty. `instance_metadata`: the metadata service of an EC2 instance may be
+    asked."""
+
+    mechanism = "AWS_MSK_IAM"
+    refusal_hint = "the IAM policy must allow kafka-cluster:Connect on this cluster"
+
+    def __init__(self, profile: str, region: str, *, instance_metadata: bool) -> None:
+        self.user = profile or "default"
+        self._region = region
+        self._instance_metadata = instance_metadata
+        self._session = Session(profile=profile or None)
+
+    def dialogue(self, host: str) -> SingleMessage:
+        try:
+            signer = SigV4QueryAuth(self._credentials(), "kafka-cluster", self._region_of(host), _SIGNATURE_LIFETIME_S)
+        except (BotoCoreError, ClientError) as error:
+            raise AccessDenied(f"no AWS credentials: {error}", "try `aws sts get-caller-identity`") from None
+        request = AWSRequest("GET", f"https://{host}/", params={"Action": "kafka-cluster:Connect"})
+        signer.add_auth(request)
+        signed = {name.lower(): value for name, value in parse_qsl(urlsplit(request.url).query)}
+        message = {"version": "2020_10_22", "host": host, "user-agent": "logctl", **signed}
+        return SingleMessage(json.dumps(message).encode())
+
+    def _credentials(self) -> Any:
+        if not self._instance_metadata:
+            self._session.set_config_variable("defaults_mode", "legacy")  # "auto" asks that service for the region
+            # Removing the provider from the chain would leave it to profiles with a credential_source.
+            self._session.get_component("credential_provider").get_provider("iam-role").load = lambda: None
+        found = self._session.get_credentials()
+        if found is None:
+            raise AccessDenied(
+                "no AWS credentials were found in the environment or in ~/.aws",
+                "name a profile with aws.profile; for the role of an EC2 instance set aws.instance.metadata=true",
+            )
+        return found.get_frozen_credentials()
+
+    def _region_of(self, host: str) -> str:
+        in_host = _REGION_IN_HOST.search(host)
+        region = self._region or (in_host[1] if in_host else self._session.get_config_variable("region"))
+        if not region:
+            raise UsageError(f"the AWS region of {host} is not known", "set aws.region")
+        return str(region)

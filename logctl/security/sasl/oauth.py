@@ -1,0 +1,134 @@
+"""OAUTHBEARER (RFC 7628), the client's side: where the token comes from, and the message that carries it.
+
+A token is kept for all connections until three quarters of its lifetime have passed. That is before a connection renews
+its login, so a renewal has a new token.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+import shlex
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+from urllib.parse import urlencode
+
+from logctl.errors import AccessDenied, Unreachable, UsageError
+from logctl.files.text import read_text, reason
+from logctl.security.http_json import HttpRefusal, basic_authorization, provider_location
+from logctl.security.sasl.client import SingleMessage
+from logctl.security.secrets import Secret
+
+TokenSource = Callable[[], str]
+"""Gets a new token. Raises LogctlError."""
+
+ENDPOINT: Final = "sasl.oauthbearer.token.endpoint.url"
+_TOKEN: Final = re.compile(r"[\w.~+/-]+=*", re.ASCII)
+_KEPT_SHARE: Final = 0.75
+_OPAQUE_LIFETIME_S: Final = 60
+"""Assumed for a token that is no JWT."""
+_COMMAND_TIMEOUT_S: Final = 60
+
+
+class OAuthLogin:
+    """`extensions` are sent with the token (KIP-342), such as the logicalCluster of Confluent Cloud."""
+
+    mechanism = "OAUTHBEARER"
+    refusal_hint = "compare issuer, audience and expiry of the token with what the broker expects"
+
+    def __init__(self, source: TokenSource, extensions: Mapping[str, str]) -> None:
+        self.user = "the bearer of the token"
+        self._source = source
+        self._extensions = extensions
+        self._token = Secret("")
+        self._kept_until_s = 0.0
+        self._lock = threading.Lock()
+
+    def dialogue(self, host: str) -> OAuthDialogue:
+        with self._lock:
+            if time.time() >= self._kept_until_s:
+                self._renew()
+            pairs = {"auth": f"Bearer {self._token.reveal()}", **self._extensions}
+        return OAuthDialogue("\1".join(["n,,", *map("=".join, pairs.items()), "\1"]).encode())
+
+    def _renew(self) -> None:
+        token = self._source().strip()
+        if not _TOKEN.fullmatch(token):
+            raise AccessDenied(
+                "the source of the OAuth token gave no token", "it must give the token, and nothing else"
+            )
+        claims, now_s = _unverified_claims(token), time.time()
+        expires_s = claims.get("exp")
+        lifetime_s = expires_s - now_s if isinstance(expires_s, int | float) else _OPAQUE_LIFETIME_S
+        self._token, self._kept_until_s = Secret(token), now_s + lifetime_s * _KEPT_SHARE
+        self.user = str(claims.get("sub", self.user))
+
+
+class OAuthDialogue(SingleMessage):
+    def respond(self, token: bytes) -> bytes | None:
+        """A challenge is a refusal, which the server makes final once it is acknowledged."""
+        return b"\1" if token else None
+
+
+def _unverified_claims(token: str) -> dict[str, Any]:
+    try:
+        return dict(json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "==")))
+    except (IndexError, TypeError, ValueError):
+        return {}
+
+
+def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, ca_file: str = "") -> TokenSource:
+    """Tokens by the client credentials grant (RFC 6749, section 4.4), or from a file: URL. Raises UsageError."""
+    endpoint = provider_location(url, ENDPOINT, ca_file)
+    if isinstance(endpoint, str):
+        return lambda: _from_file(endpoint)
+    if not client_id or not secret:
+        hint = "set sasl.oauthbearer.client.credentials.client.id and .client.secret"
+        raise UsageError(f"{ENDPOINT} needs a client id and its secret", hint)
+    form = urlencode({"grant_type": "client_credentials"} | ({"scope": scope} if scope else {})).encode()
+
+    def fetch() -> str:
+        headers = {"Accept": "application/json"} | basic_authorization(f"{client_id}:{secret.reveal()}")
+        try:
+            return str(endpoint.request(headers, body=form).get("access_token") or "")
+        except HttpRefusal as status:
+            raise AccessDenied(f"{url} refuses client {client_id!r}: {status}", "check id, secret and scope") from None
+        except ValueError as error:
+            raise Unreachable(f"{url} does not deliver a token: {error}", f"check {ENDPOINT}") from None
+
+    return fetch
+
+
+def _from_file(path: str) -> str:
+    """Only a JWT: the content of any other file would be sent to the broker."""
+    token = read_text(path, ENDPOINT).strip()
+    if not _unverified_claims(token):
+        raise UsageError(f"{ENDPOINT}: {path} holds no JWT")
+    return token
+
+
+def from_command(line: str) -> TokenSource:
+    """Tokens that a program prints. It is run without a shell, and its errors go to stderr. Raises UsageError."""
+    try:
+        program, *arguments = shlex.split(line)
+    except ValueError:
+        raise UsageError("the token command is empty, or a quotation mark in it is not closed") from None
+
+    def run() -> str:
+        try:
+            printed = subprocess.check_output(
+                [program, *arguments], stdin=subprocess.DEVNULL, timeout=_COMMAND_TIMEOUT_S
+            )
+        except OSError as error:
+            raise UsageError(f"the token command {program} cannot be run: {reason(error)}") from None
+        except subprocess.CalledProcessError as error:
+            raise AccessDenied(f"the token command {program} ended with exit code {error.returncode}") from None
+        except subprocess.TimeoutExpired:
+            raise AccessDenied(f"the token command {program} did not end within {_COMMAND_TIMEOUT_S} s") from None
+        return printed.decode(errors="replace")
+
+    return run
