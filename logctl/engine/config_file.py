@@ -31,6 +31,8 @@ class ConfigFileEntry(NamedTuple):
     text: str
     place: str
     from_file: bool = False
+    is_provided: bool = False
+    """A config provider has put something into the text, which may be a secret."""
 
 
 def read_config(path: str) -> list[ConfigFileEntry]:

@@ -57,7 +57,8 @@ def _replaced(entry: ConfigFileEntry, known: Mapping[str, str]) -> ConfigFileEnt
             hint = f"write the value itself, or see that {_PROVIDERS} can find it"
             raise UsageError(f"{entry.place}: {entry.name} refers to {reference[0]}, but {reason}", hint) from None
 
-    return entry._replace(text=_REFERENCE.sub(value, entry.text))
+    text, references = _REFERENCE.subn(value, entry.text)
+    return entry._replace(text=text, is_provided=references > 0)
 
 
 def _provider(name: str, known: Mapping[str, str]) -> Callable[[str, str], str]:

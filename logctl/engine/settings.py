@@ -98,10 +98,7 @@ class Settings:
         return settings
 
     def _take(self, setting: SettingDefinition, entry: ConfigFileEntry) -> None:
-        try:
-            self._values[setting.name] = catalogue.parse(setting, entry.text)
-        except BadValue as error:
-            raise UsageError(f"{entry.place}: {error}", setting.meaning) from None
+        self._values[setting.name] = _parsed(setting, entry)
         self.given[setting.name] = entry
         if not setting.acted_on:
             self.remarks.append(f"{entry.place}: {setting.name} is known but this node does not act on it")
@@ -109,10 +106,7 @@ class Settings:
     def _take_for_listener(self, name: str, entry: ConfigFileEntry) -> None:
         setting = catalogue.broker_settings().get(name.removeprefix(LISTENER_PREFIX).partition(".")[2])
         if setting is not None:
-            try:
-                catalogue.parse(setting, entry.text)
-            except BadValue as error:
-                raise UsageError(f"{entry.place}: {error}", setting.meaning) from None
+            _parsed(setting, entry)
         self._of_listeners[name] = entry.text
 
     def _pass_over(self, entry: ConfigFileEntry) -> None:
@@ -395,6 +389,14 @@ class Settings:
                     f"say where this machine is reached: {_ADVERTISED}={one.name}://HOST:{one.port}, "
                     f"or write listeners={one.name}://:{one.port} to have its name told",
                 )
+
+
+def _parsed(setting: SettingDefinition, entry: ConfigFileEntry) -> Value:
+    try:
+        return catalogue.parse(setting, entry.text)
+    except BadValue as error:
+        reason = f"{setting.name} cannot be what its config provider has" if entry.is_provided else error
+        raise UsageError(f"{entry.place}: {reason}", setting.meaning) from None
 
 
 def _hint(name: str) -> str:

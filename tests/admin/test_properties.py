@@ -150,7 +150,7 @@ def test_no_name_is_on_both_lists() -> None:
 
 
 SASL = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n"
-JAAS = "org.apache.kafka.common.security.sasl.scram.ScramLoginModule"
+JAAS = "org.apache.kafka.common.security.scram.ScramLoginModule"
 
 
 @pytest.mark.parametrize(

@@ -96,7 +96,7 @@ FOLDERS = {
         "records": {"cluster", "topics"},
         "groups": {"changes", "cluster", "contexts", "listings", "records", "topics", "transactions"},
         "transactions": {"changes", "cluster", "listings", "topics"},
-        "access": {"changes", "cluster", "configs", "contexts", "listings", "topics"},
+        "access": {"changes", "cluster", "configs", "contexts", "listings", "nodes", "topics"},
         "nodes": {"changes", "cluster", "configs", "contexts", "listings", "topics"},
         "remote": {"changes", "cluster", "contexts", "listings"},
         "state": {"access", "changes", "cluster", "configs", "contexts", "topics"},

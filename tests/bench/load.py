@@ -44,6 +44,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--rate", type=int, default=1000, help="records a second of the open loop")
     parser.add_argument("--partitions", type=int, default=4, help="of the topic")
     parser.add_argument("--total", type=int, default=1 << 29, help="bytes to fill a topic with")
+    parser.add_argument("-X", action="append", default=[], help="a property of the producer, as name=value")
     return parser.parse_args()
 
 
@@ -109,7 +110,7 @@ def a_producer(options: argparse.Namespace, singles: bool, reports: Reports) -> 
     }
     if singles:
         settings["batch.num.messages"] = 1
-    producer = Producer(settings)
+    producer = Producer(settings | dict(text.split("=", 1) for text in options.X))
     producer.list_topics(options.topic, timeout=10)
     return producer
 

@@ -8,14 +8,14 @@ from typing import Any, Final
 
 import pytest
 from support.group_node import GroupNode
-from support.permission_cases import CASES, REFUSALS, PermissionCase, request_of
+from support.permission_cases import ANN, CASES, HOST, REFUSALS, PermissionCase, codes_in, request_of, right, situations
 
 from logctl.engine.authorizer_settings import STANDARD
 from logctl.engine.broker.dispatch import SERVED
 from logctl.engine.broker.request import Peer
 from logctl.security.acl import need_of
 from logctl.wire import errors
-from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource, PatternType
+from logctl.wire.access_control import AccessControlEntry
 from logctl.wire.api import API
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
@@ -30,9 +30,7 @@ from logctl.wire.messages.offset_commit import (
     OffsetCommitRequestTopic,
 )
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
-from logctl.wire.schema import Struct
 
-ANN, HOST = "User:ann", "10.0.0.9"
 NEVER_REFUSED: Final = {16, 18, 60, 20000}
 """ListGroups and DescribeCompaction leave out what may not be seen; ApiVersions and DescribeCluster need nothing."""
 
@@ -79,52 +77,6 @@ class Guarded:
 @pytest.fixture
 def guarded(tmp_path: Path) -> Guarded:
     return Guarded(tmp_path)
-
-
-def right(text: str) -> AccessControlEntry:
-    """'READ TOPIC orders': ann may, from anywhere."""
-    operation, resource, name = text.split()
-    return AccessControlEntry(
-        AclResource[resource], name, PatternType.LITERAL, ANN, "*", AclOperation[operation], AclPermission.ALLOW
-    )
-
-
-def situations(case: PermissionCase) -> dict[str, tuple[bool, list[AccessControlEntry]]]:
-    """Whether the request is allowed, and the ACLs."""
-    exact = right(case.right)
-    denied = exact._replace(permission_type=AclPermission.DENY, principal="User:*")
-    found = {
-        "no ACL": (False, []),
-        "other operation": (False, [exact._replace(operation=AclOperation.CREATE_TOKENS)]),
-        "other host": (False, [exact._replace(host="10.0.0.99")]),
-        "other principal": (False, [exact._replace(principal="User:anna")]),
-        "deny over allow": (False, [exact, denied]),
-        "all denied": (False, [exact, denied._replace(operation=AclOperation.ALL)]),
-        "the right": (True, [exact]),
-        "its host": (True, [exact._replace(host=HOST)]),
-        "everyone": (True, [exact._replace(principal="User:*", operation=AclOperation.ALL)]),
-    }
-    if exact.resource_type != AclResource.CLUSTER:
-        prefix = exact._replace(resource_name=exact.resource_name[:2], pattern_type=PatternType.PREFIXED)
-        found |= {
-            "other resource": (False, [exact._replace(resource_name="other")]),
-            "beginning taken literally": (False, [prefix._replace(pattern_type=PatternType.LITERAL)]),
-            "every name denied": (False, [exact, denied._replace(resource_name="*")]),
-            "prefix": (True, [prefix]),
-            "wildcard": (True, [exact._replace(resource_name="*")]),
-        }
-    return dict(sorted(found.items(), key=lambda item: item[1][0]))
-
-
-def codes_in(value: Any) -> set[int]:
-    """Every error code of a response."""
-    if isinstance(value, list):
-        return {code for one in value for code in codes_in(one)}
-    if not isinstance(value, Struct):
-        return set()
-    values = {entry.name: getattr(value, entry.name) for entry in type(value).fields}
-    own = {held for name, held in values.items() if name.endswith("error_code")}
-    return own | {code for held in values.values() for code in codes_in(held)}
 
 
 @pytest.mark.parametrize("case", CASES, ids=str)

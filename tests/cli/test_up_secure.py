@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import os
 import signal
 import socket
@@ -12,6 +13,7 @@ import pytest
 from support.command_runner import CommandResult, run_command
 
 from logctl import local
+from logctl.cli.main import main
 from logctl.engine.apache import run_tool
 
 Logctl = Callable[..., CommandResult]
@@ -94,3 +96,12 @@ def test_apaches_tools_log_in_with_the_properties_of_the_folder(logctl: Logctl, 
     created = run_tool("org.apache.kafka.tools.TopicCommand", *where, "--create", "--topic", "orders")
     assert created.stdout.strip() == "Created topic orders.", created.stderr
     logctl("down", "--data", str(data))
+
+
+def test_a_listener_beyond_loopback_without_a_login_is_asked_about(tmp_path, monkeypatch, capsys) -> None:
+    monkeypatch.setattr("logctl.cli.shell.confirm.can_ask", lambda: True)
+    monkeypatch.setattr("sys.stdin", io.StringIO("n\n"))
+    start = ["up", "--data", str(tmp_path), "-c", "listeners=PLAINTEXT://:0", "-c", "num.partitions=none"]
+    assert main(start) == 5
+    assert "--insecure" in capsys.readouterr().err
+    assert main([*start, "--insecure"]) == 2, "it goes on to the wrong setting, which keeps the port closed here"

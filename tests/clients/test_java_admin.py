@@ -54,6 +54,7 @@ DIFFERENCES: dict[str, str] = {
     f"{BROKER}/log.dirs/value: *": "each has its own",
     f"{BROKER}/log.dir/value: null here*": "no directory that the operator did not name",
     f"{BROKER}/max.connection*": LIMITS,
+    f"{BROKER}/ssl.mode: *": OURS,
     f"{BROKER}/log.flush.policy: *": OURS,
     f"{BROKER}/follower.replication.throttled.rate: *": REPLICATION,
     f"{BROKER}/leader.replication.throttled.rate: *": REPLICATION,

@@ -180,6 +180,13 @@ def test_a_client_certificate_is_required_where_the_listener_says_so(listeners: 
     assert "1 brokers" in listeners.kcat("MUTUAL", "-L", **identity)
 
 
+def test_an_expired_client_certificate_is_refused(listeners: Listeners) -> None:
+    old = listeners.authority.issue("ann", expired=True)
+    with pytest.raises(subprocess.CalledProcessError):
+        listeners.kcat("MUTUAL", "-L", "-m", "1", ssl_certificate_location=old.certificate, ssl_key_location=old.key)
+    settles(lambda: "certificate verify failed" in listeners.node.diary, True)
+
+
 def served(listeners: Listeners, listener: str) -> str:
     """The certificate that a listener shows, in PEM."""
     return ssl.get_server_certificate(("localhost", listeners.ports[listener]))

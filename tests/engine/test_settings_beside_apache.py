@@ -117,7 +117,7 @@ def test_settings_that_are_given_together_mean_what_they_mean_to_apache() -> Non
 def test_the_tables_hold_what_apaches_hold() -> None:
     rows = {fact.name: fact.row for fact in FACTS if fact.kind == "broker"}
     ours = catalogue.broker_settings()
-    assert set(ours) - set(rows) == {*ONLY_DYNAMIC, "log.flush.policy"}
+    assert set(ours) - set(rows) == {*ONLY_DYNAMIC, "log.flush.policy", "ssl.mode"}
     for name, row in rows.items():
         setting = ours[name]
         assert (setting.type, setting.internal) == (ConfigType[row["type"].upper()], row["internal"]), name

@@ -34,7 +34,7 @@ class Credentials:
         realm.kinit("ann")
 
     def of_listener(self, name):
-        users = " ".join(f'user_{user}="{PASSWORD}"' for user in ("ann", "bob", "eve"))
+        users = " ".join(f'user_{user}="{PASSWORD}"' for user in ("ann", "bob", "cat", "eve"))
         own = {
             "plain.sasl.jaas.config": f"{SECURITY}.plain.PlainLoginModule required {users};",
             "scram-sha-256.sasl.jaas.config": f"{SECURITY}.scram.ScramLoginModule required;",
@@ -144,6 +144,7 @@ def apache(credentials, tmp_path_factory):
     broker = SecuredBroker(tmp_path_factory.mktemp("clients"), credentials, node.port)
     node.settings = {**node.settings, **broker.settings} | {
         "listeners": f"{broker.settings['listeners']},CONTROLLER://127.0.0.1:{node.controller_port}",
+        "controller.quorum.append.linger.ms": "0",
         "advertised.listeners": broker.settings["listeners"],
         "listener.security.protocol.map": ",".join(["CONTROLLER:PLAINTEXT", *(f"{one}:{one}" for one in broker.ports)]),
     }

@@ -189,6 +189,7 @@ MODULES: Final = {
     "group": "logctl.admin.groups.changes",
     "member": "logctl.admin.groups.members",
     "user": "logctl.admin.access.users",
+    "security": "logctl.admin.access.securing",
     "token": "logctl.admin.access.tokens",
     "acl": "logctl.admin.access.acls",
     "quota": "logctl.admin.access.quotas",

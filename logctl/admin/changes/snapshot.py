@@ -57,6 +57,7 @@ OBSERVERS: Final = {
     "group": "logctl.admin.groups.changes:observe_groups",
     "member": "logctl.admin.groups.members:observe_members",
     "user": "logctl.admin.access.users:observe_users",
+    "security": "logctl.admin.access.securing:observe_stages",
     "token": "logctl.admin.access.tokens:observe_tokens",
     "token-file": "logctl.admin.access.tokens:observe_token_files",
     "acl": "logctl.admin.access.acls:observe_acls",

@@ -20,6 +20,7 @@ from logctl.cli.local.foreground import (
     runs_already,
     sweep,
 )
+from logctl.cli.local.secure import confirm_open_listeners, secured
 from logctl.cli.local.starting import (
     DEFAULT_PORT,
     StartFlags,
@@ -87,6 +88,16 @@ KafkaHome = Annotated[
 Heap = Annotated[
     str | None, typer.Option("--heap", metavar="SIZE", help="With --engine apache: memory of each JVM, 1g at first.")
 ]
+Ephemeral = Annotated[
+    bool, typer.Option("--ephemeral", help="Data in a temporary folder that goes with the node, for tests.")
+]
+UntilEof = Annotated[bool, typer.Option("--until-eof", help="With --ephemeral: stop when standard input ends.")]
+Secure = Annotated[
+    bool, typer.Option("--secure", help="A new folder with TLS, passwords and ACLs, and a context that uses it.")
+]
+Insecure = Annotated[
+    bool, typer.Option("--insecure", help="Do not ask before a listener without a login is opened beyond loopback.")
+]
 
 
 def register(app: typer.Typer) -> None:
@@ -102,21 +113,16 @@ def up(
     unset: Unset = None,
     log_format: LogFormat = None,
     timeout: Annotated[str, typer.Option(metavar="DURATION", help="With --detach: how long to wait.")] = "60s",
-    ephemeral: Annotated[
-        bool, typer.Option("--ephemeral", help="Data in a temporary folder that goes with the node, for tests.")
-    ] = False,
-    until_eof: Annotated[
-        bool, typer.Option("--until-eof", help="With --ephemeral: stop when standard input ends.")
-    ] = False,
+    ephemeral: Ephemeral = False,
+    until_eof: UntilEof = False,
     engine: EngineName = None,
     nodes: Count = None,
     controllers: Controllers = None,
     kafka_version: KafkaVersion = None,
     kafka_home: KafkaHome = None,
     heap: Heap = None,
-    secure: Annotated[
-        bool, typer.Option("--secure", help="A new folder with TLS, passwords and ACLs, and a context that uses it.")
-    ] = False,
+    secure: Secure = False,
+    insecure: Insecure = False,
 ) -> None:
     """Run a node on this machine: on loopback, formatted on first use, in the foreground.
 
@@ -140,6 +146,8 @@ def up(
     flags = ApacheFlags(nodes, controllers, kafka_version, kafka_home, heap)
     if secure and engine == "apache":
         raise UsageError("--secure is for the bundled engine")
+    if settings and not insecure:
+        confirm_open_listeners(None if ephemeral else data or local.data_home(), settings)
     if ephemeral:
         if engine not in (None, "logctl") or flags.given():
             raise UsageError("--ephemeral is for the bundled engine", "leave out --engine and what belongs to it")
@@ -167,8 +175,6 @@ def _up_in(
 
     check_format(asked.log_format)
     if secure:
-        from logctl.cli.local.secure import secured
-
         asked = secured(folder, asked)
     if apache_nodes.engine_for(folder, engine, flags) == "apache":
         if detach:

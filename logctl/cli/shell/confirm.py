@@ -19,7 +19,7 @@ _STEPS_SHOWN = 20
 
 def confirm(run: ChangeRun, *, yes: bool, name: str | None = None) -> Answer:
     """The answer to go ahead with, asked for where that is needed. Raises Declined when the plan may not run."""
-    answer = Answer(yes, name, _can_ask())
+    answer = Answer(yes, name, can_ask())
     found = run.ruling(answer)
     refuse(found)
     if found.verdict is GuardVerdict.GO:
@@ -61,14 +61,14 @@ def confirm_command(context: Context, what: str, *, yes: bool) -> None:
     """A command on a machine has no plan, but the guard of its context holds: `what` is 'run df on kafka-1'. Raises
     Declined."""
     plan = Plan(what, steps=(Step("", what, {}),), cluster_id=context.cluster_id)
-    found = rule(plan, facts(context.guard, context.name, context.cluster_id, Answer(yes, None, _can_ask())))
+    found = rule(plan, facts(context.guard, context.name, context.cluster_id, Answer(yes, None, can_ask())))
     refuse(found)
     if found.verdict is not GuardVerdict.GO:
         note(f"about to {what}")
         _ask(context.name)
 
 
-def _can_ask() -> bool:
+def can_ask() -> bool:
     return sys.stdin.isatty() and sys.stderr.isatty()
 
 
@@ -81,7 +81,7 @@ def _show(plan: Plan) -> None:
 
 def agreed(question: str) -> bool:
     """Whether the operator answers the question with a yes. Raises UsageError without a terminal."""
-    if not _can_ask():
+    if not can_ask():
         raise UsageError(f"{question}: there is no terminal to ask at")
     return _answer(f"{question}? [y/N] ").lower() in ("y", "yes")
 

@@ -63,6 +63,7 @@ ACTIONS: Final = {
     "node fill": "replicas.move",
     "node demote": "replicas.move partition.elect",
     "node restart": "restart.node",
+    "node secure": "security.store restart.node",
     "state apply": (
         "topic.create topic.add_partitions topic.delete config.change acl.grant acl.revoke quota.change user.set "
         "user.delete replicas.move"

@@ -35,6 +35,8 @@ class PeerAccess:
 
 def _access(settings: Settings, address: ListenerAddress, *, of_controller: bool) -> Access:
     own = ListenerSettings(settings, address)
+    if own.has_tls and settings.text("ssl.mode") == "allow":
+        return PLAIN
     login = _login(own, of_controller=of_controller) if own.has_sasl else None
     access = Access(own.tls() if own.has_tls else None, login)
     try:

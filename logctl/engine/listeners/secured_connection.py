@@ -16,8 +16,9 @@ import socket
 import ssl
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.engine import sender
 from logctl.engine.connection import Connection
-from logctl.engine.listeners.tls_stream import NotTls, TlsStream
+from logctl.engine.listeners.tls_stream import HANDSHAKE_RECORD, NotTls, TlsStream
 from logctl.security import distinguished_name
 from logctl.security.sasl.login_session import LoginSession
 from logctl.wire.api import API
@@ -46,6 +47,8 @@ class SecuredConnection(Connection):
         if listener.context is not None:
             self._stream = TlsStream(sock, listener.context)
             self.receive, self.transmit = self._receive_records, self._stream.transmit
+        if listener.accepts_plaintext:
+            self.receive = self._receive_first
         if listener.mechanisms is not None:
             peer.login = LoginSession(listener.mechanisms.rules(server.broker))
         self._timer: asyncio.TimerHandle | None = server.loop.call_later(
@@ -78,6 +81,18 @@ class SecuredConnection(Connection):
         if self.reading and not self.closed:
             self.server.tick_soon()
             self.readable()
+
+    def _receive_first(self, into: memoryview) -> int:
+        """With `ssl.mode` the first byte decides: as the length of a request, that of TLS would mean 369 MB."""
+        first = self.sock.recv(1, socket.MSG_PEEK)
+        if not first or first[0] == HANDSHAKE_RECORD:
+            self.receive = self._receive_records
+        else:
+            self.receive, self.transmit = self.sock.recv_into, sender.transmit
+            self._stream = self.peer.login = None
+            self._stop_timer()
+            self.server.say("plaintext", f"{self.peer.host} has connected to listener {self.peer.listener} without TLS")
+        return self.receive(into)
 
     def _receive_records(self, into: memoryview) -> int:
         """As `socket.recv_into`, for what TLS has decrypted."""

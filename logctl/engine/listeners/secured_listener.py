@@ -26,6 +26,7 @@ class SecuredListener:
         own = ListenerSettings(settings, address)
         self.name = own.name
         self.address = address
+        self.accepts_plaintext = own.accepts_plaintext
         self.rules = PrincipalRules(own.text("ssl.principal.mapping.rules"))
         self.failure_delay_ms = own.integer("connection.failed.authentication.delay.ms")
         self.login_bytes_max = own.integer("sasl.server.max.receive.size")

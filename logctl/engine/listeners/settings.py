@@ -79,6 +79,11 @@ class ListenerSettings:
         return self.text(name)
 
     @property
+    def accepts_plaintext(self) -> bool:
+        """Whether a listener with TLS also serves connections without it."""
+        return self.has_tls and self._settings.text("ssl.mode") != "require"
+
+    @property
     def mechanisms(self) -> tuple[str, ...]:
         """The mechanisms of `sasl.enabled.mechanisms` that this node serves."""
         return tuple(name for name in self.items("sasl.enabled.mechanisms") if name in SERVED)
@@ -162,6 +167,8 @@ def _check_sasl(own: ListenerSettings, place: str) -> None:
 def way_to_require_a_login(settings: Settings, address: ListenerAddress) -> str:
     """The settings that make a listener require a login or certificate; empty when it does."""
     own = ListenerSettings(settings, address)
+    if own.accepts_plaintext:
+        return "ssl.mode=require"
     if own.has_sasl or (own.has_tls and own.client_auth == "required"):
         return ""
     certificates = f"listener.name.{own.name.lower()}.ssl.client.auth=required"

@@ -23,7 +23,7 @@ from logctl.engine import sender
 
 _RECEIVED_BYTES: Final = 256 << 10
 _ENCRYPTED_AT_ONCE_BYTES: Final = 128 << 10
-_HANDSHAKE_RECORD: Final = 0x16
+HANDSHAKE_RECORD: Final = 0x16
 
 _received: Final = memoryview(bytearray(_RECEIVED_BYTES))
 
@@ -60,7 +60,7 @@ class TlsStream:
         received = self._socket.recv_into(_received)
         if not received:
             return 0
-        if not self._begun and _received[0] != _HANDSHAKE_RECORD:
+        if not self._begun and _received[0] != HANDSHAKE_RECORD:
             raise NotTls
         self._begun = True
         self._incoming.write(_received[:received])

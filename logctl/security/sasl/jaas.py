@@ -1,6 +1,6 @@
 """`sasl.jaas.config`: one line of a JAAS file, as Java's clients take it.
 
-    org.apache.kafka.common.security.sasl.scram.ScramLoginModule required username="ann" password="...";
+    org.apache.kafka.common.security.scram.ScramLoginModule required username="ann" password="...";
 
 It is cut into words as java.io.StreamTokenizer does: values stand in double or single quotes, with a backslash before a
 quote or a backslash in them, or bare; comments as Java has them may stand between words.

@@ -149,7 +149,8 @@ def _readable(keytab: str) -> str:
 
 
 def _reason(error: Exception) -> str:
-    """The words of Kerberos, without those of GSSAPI in front of them."""
+    """The words of Kerberos, or those of GSSAPI where it has none."""
     if not isinstance(error, GSSError):
         return str(error)
-    return "; ".join(error.get_all_statuses(error.min_code or error.maj_code, not error.min_code))
+    minor = "; ".join(error.get_all_statuses(error.min_code, False)) if error.min_code else "Success"
+    return "; ".join(error.get_all_statuses(error.maj_code, True)) if minor == "Success" else minor

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Literal
 
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
 
 Throttle = Annotated[str | None, Argument("What each broker may send and take for it: 50MiB (a second).", "RATE")]
+Data = Annotated[str | None, Argument("Data folder. Without it: logctl/ in the user's data folder.", "DIR")]
+Blocking = Annotated[bool, Argument("Even if partitions cannot be read or written meanwhile.")]
 Batch = Annotated[int | None, Argument("Move at most N partitions at a time.", "N")]
 
 
@@ -39,7 +41,7 @@ def decommission(
     drain: Annotated[bool, Argument("Move its replicas to the brokers that stay first.")] = False,
     throttle: Throttle = None,
     batch: Batch = None,
-    data: Annotated[str | None, Argument("Data folder. Without it: logctl/ in the user's data folder.", "DIR")] = None,
+    data: Data = None,
 ) -> Unresolved:
     """Take a node out of the cluster for good: its replicas, its vote, its process, its registration.
 
@@ -85,8 +87,8 @@ def restart(
     nodes: Annotated[tuple[str, ...], Argument("Ids of nodes of this machine.", "NODE")] = (),
     *,
     rolling: Annotated[bool, Argument("All nodes of the data folder.")] = False,
-    blocking: Annotated[bool, Argument("Even if partitions cannot be read or written meanwhile.")] = False,
-    data: Annotated[str | None, Argument("Data folder. Without it: logctl/ in the user's data folder.", "DIR")] = None,
+    blocking: Blocking = False,
+    data: Data = None,
 ) -> Unresolved:
     """Restart nodes of this machine one after the other, the active controller last.
 
@@ -99,6 +101,24 @@ def restart(
     if not all(one.isdecimal() for one in nodes):
         raise UsageError(f"{' '.join(nodes)}: the id of a node is a whole number")
     return RestartRequest(tuple(map(int, nodes)), rolling, blocking, data)
+
+
+@change(risk=Risk.DISRUPTIVE, example={"stage": "allow"})
+def secure(
+    stage: Annotated[Literal["allow", "prefer", "require"], Argument("allow, then prefer, then require.", "STAGE")],
+    *,
+    blocking: Blocking = False,
+    data: Data = None,
+) -> Unresolved:
+    """Turn on TLS, passwords and ACLs while the nodes of this machine serve: one stage, with a rolling restart.
+
+    allow: clients may log in over TLS, at the same addresses. prefer: nodes use TLS among themselves, and a context of
+    the folder's name logs in as admin. require: clients without a login are refused. The way back is the stage before.
+    """
+    from logctl.admin.access.securing import SecureRequest
+    from logctl.admin.nodes.restart import RestartRequest
+
+    return SecureRequest(stage, RestartRequest((), True, blocking, data))
 
 
 @change(example={"nodes": ["kafka-1"], "executable": "dist/logctl"})

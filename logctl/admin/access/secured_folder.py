@@ -1,0 +1,93 @@
+"""What the nodes of a data folder need for TLS, passwords and ACLs.
+
+    DATA/tls/                    an authority, and the certificate of the folder's nodes (`logctl tls list`)
+    DATA/tls/admin.properties    client properties of the first user, as --command-config and Apache's tools take them
+
+A context of the folder's name uses the properties.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+from logctl import local
+from logctl.errors import OperationFailed, UsageError
+from logctl.start_options import load
+
+ADMIN: Final = "admin"
+_NODE: Final = "node"
+"""The principal of all nodes."""
+_DAYS: Final = 825
+_LISTENERS: Final = "listener.security.protocol.map"
+
+
+def admin_properties(folder: Path) -> Path:
+    return folder / "tls" / f"{ADMIN}.properties"
+
+
+def is_secured(folder: Path) -> bool:
+    """Its nodes were started so. A first start that has failed leaves the files, but no settings."""
+    return admin_properties(folder).exists() and _LISTENERS in load(folder).settings
+
+
+def make_files(folder: Path) -> None:
+    """The certificates and the first user's properties, as far as they are missing. Raises LogctlError."""
+    from logctl.admin.access.certificates import WantedCertificate, make
+
+    path = admin_properties(folder)
+    make(path.parent, [WantedCertificate("node", ("localhost", "127.0.0.1", "::1"))], _DAYS, replace=False)
+    if not path.exists():
+        _write_properties(path, path.with_name("ca.pem"))
+
+
+def secured_settings(folder: Path, client_listener: str) -> dict[str, str]:
+    """Clients log in; nodes know each other by their certificates."""
+    tls = admin_properties(folder).parent
+    nodes_alone = f"RULE:CN=[^,]*,OU=nodes/{_NODE}/"
+    settings = {
+        _LISTENERS: f"{client_listener}:SASL_SSL,CONTROLLER:SSL,INTERNAL:SSL",
+        "ssl.keystore.location": str(tls / "node.pem"),
+        "ssl.truststore.location": str(tls / "ca.pem"),
+        "sasl.enabled.mechanisms": "SCRAM-SHA-512,SCRAM-SHA-256",
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users": f"User:{ADMIN};User:{_NODE}",
+    }
+    for name in ("controller", "internal"):
+        settings[f"listener.name.{name}.ssl.client.auth"] = "required"
+        settings[f"listener.name.{name}.ssl.principal.mapping.rules"] = nodes_alone
+    return settings
+
+
+def _write_properties(path: Path, trust: Path) -> None:
+    from secrets import token_urlsafe
+
+    from logctl.security.sasl.jaas import SCRAM_MODULE
+
+    lines = (
+        "security.protocol=SASL_SSL",
+        "ssl.truststore.type=PEM",
+        f"ssl.truststore.location={trust}",
+        "sasl.mechanism=SCRAM-SHA-512",
+        f'sasl.jaas.config={SCRAM_MODULE} required username="{ADMIN}" password="{token_urlsafe(24)}";',
+    )
+    try:
+        local.write_private(path, "".join(f"{line}\n" for line in lines))
+    except OSError as error:
+        raise OperationFailed(f"{path} cannot be written: {error.strerror}") from None
+
+
+def save_context(folder: Path, addresses: Sequence[str]) -> None:
+    """Make the folder's context, or bring it up to date. Raises UsageError."""
+    from logctl.admin.contexts.contexts import changing, made
+
+    name, path = folder.name, str(admin_properties(folder))
+    everywhere = [address for node in local.nodes_in(folder) for address in node.addresses] or addresses
+    context = made(name, ",".join(everywhere), (), path, None, None, "none")
+    with changing() as held:
+        before = held[0].contexts.get(name)
+        if before is not None and before.command_config != path:
+            raise UsageError(f"the context {name} is for another cluster")
+        after = held[0].with_context(context)
+        held.append(after if after.current else after._replace(current=name))

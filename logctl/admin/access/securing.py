@@ -1,0 +1,157 @@
+"""Secures the nodes of a data folder while they serve, at the addresses that they have.
+
+Theory of operation
+-------------------
+Each stage stores settings in the folder and restarts the nodes one after the other. Nodes of neighbouring stages
+understand each other, so no stage may be left out:
+
+    allow      listeners take TLS and logins as well as plain connections; ACLs hold for clients that log in
+    prefer     nodes connect to each other with TLS
+    require    plain connections are refused
+
+A client without a login is a super user until the last stage, as it could do everything before the first. The listener
+for clients keeps its name: brokers are advertised by listener name, so clients would lose the renamed ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from logctl import start_options
+from logctl.admin.access.first_users import from_properties
+from logctl.admin.access.secured_folder import ADMIN, admin_properties, is_secured, make_files, secured_settings
+from logctl.admin.access.users import Credential, list_users, set_password
+from logctl.admin.changes.executor import Outcomes
+from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.routing import Cluster
+from logctl.admin.configs.configs import Entity, describe_each
+from logctl.admin.nodes.restart import RestartNodes, RestartRequest
+from logctl.errors import Declined, OperationFailed, UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+_STAGES: Final = ("off", "allow", "prefer", "require")
+_MODE: Final = "ssl.mode"
+_KEYSTORE: Final = "ssl.keystore.location"
+_ANONYMOUS: Final = "User:ANONYMOUS"
+_BY_HAND: Final = "go through the stages by hand: docs/security.md"
+
+
+class SecureRequest(NamedTuple):
+    """Take all nodes that `restart` names to `stage`."""
+
+    stage: str
+    restart: RestartRequest
+
+    def check(self) -> None:
+        """The registry has checked the stage."""
+
+    def resolve(self, session: Session) -> SecureNodes:
+        restart = self.restart.resolve(session)
+        folder = Path(restart.folder)
+        stages = _stages_of_brokers(session.cluster, session.deadline)
+        if set(stages) != {node.node_id for node in restart.nodes}:
+            raise Declined(f"the brokers that run are not exactly the nodes of {folder}", f"start all, or {_BY_HAND}")
+        if not is_secured(folder):
+            _refuse_own_security(session, folder)
+        if self.stage == "require" and session.approach.protocol == "PLAINTEXT":
+            raise Declined(
+                "this command connects without TLS, and would lock itself out",
+                f"after stage prefer, add -C {folder.name} or --command-config {admin_properties(folder)}",
+            )
+        behind = tuple(node for node in restart.nodes if stages[node.node_id] != self.stage)
+        return SecureNodes(self.stage, restart._replace(nodes=behind), stages)
+
+
+def _stages_of_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, str]:
+    brokers = [Entity("broker", str(node_id)) for node_id in cluster.brokers]
+    stages = {}
+    for entity, configs in describe_each(cluster, brokers, deadline, [_MODE, _KEYSTORE]).answers.items():
+        values = {config.name: config.value for config in configs}
+        if _MODE not in values:
+            raise UsageError(f"broker {entity.name} has no setting {_MODE}", "it is Apache Kafka, or an older logctl")
+        stages[int(entity.name)] = values[_MODE] if values.get(_KEYSTORE) else "off"
+    return stages
+
+
+def _refuse_own_security(session: Session, folder: Path) -> None:
+    options = start_options.load(folder)
+    given = set(options.settings).union(*options.of_nodes.values())
+    if own := sorted(given & {"listeners", *secured_settings(folder, "")}):
+        raise Declined(f"the nodes have settings of their own that this depends on: {', '.join(own)}", _BY_HAND)
+    if not admin_properties(folder).exists() and list_users(session.cluster, session.deadline, [ADMIN]).users:
+        raise Declined(f"user {ADMIN} exists, and would get another password", f"delete it first, or {_BY_HAND}")
+
+
+class SecureNodes(NamedTuple):
+    """`stages`: where each node is now."""
+
+    stage: str
+    restart: RestartNodes
+    stages: Mapping[int, str]
+
+    def check(self) -> None:
+        wanted = _STAGES.index(self.stage)
+        for node_id, stage in self.stages.items():
+            now = _STAGES.index(stage)
+            if abs(wanted - now) > 1:
+                raise OperationFailed(
+                    f"node {node_id} is at stage {stage}, and could not talk to nodes at stage {self.stage}",
+                    f"first: `logctl node secure {_STAGES[now + (1 if wanted > now else -1)]}`",
+                )
+
+    def wants(self) -> Wants:
+        wants = self.restart.wants()
+        return wants._replace(looks=(*wants.looks, Resource("security", self.restart.folder)))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        title = f"take the nodes to stage {self.stage}"
+        if not self.restart.nodes:
+            return Plan(title, notes=(f"all nodes are at stage {self.stage}",))
+        restarts, folder = self.restart.plan(snapshot), Resource("security", self.restart.folder)
+        before = snapshot.states[folder]
+        first = f", certificates and the super user {ADMIN}" if before == {"stage": "off"} else ""
+        sentence = f"store {_MODE}={self.stage}{first} in {folder.name}"
+        store = Step("security.store", sentence, {"folder": folder.name, "stage": self.stage}, about=(folder,))
+        effect = "are refused from now on" if self.stage == "require" else "may do everything until stage require"
+        return restarts._replace(
+            title=title,
+            changes=(Change(folder, before, {"stage": self.stage}), *restarts.changes),
+            steps=(store, *restarts.steps),
+            warnings=(*restarts.warnings, f"clients without a login {effect}"),
+            wants=Wants(looks=self.wants().looks),
+        )
+
+
+def observe_stages(cluster: Cluster, folders: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    """The stage that each folder stores."""
+    return ObservedStates({folder: {"stage": _stored_stage(Path(folder))} for folder in folders}, {})
+
+
+def _stored_stage(folder: Path) -> str:
+    return start_options.load(folder).settings.get(_MODE, "require") if is_secured(folder) else "off"
+
+
+def store_stage(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    folder, stage = Path(arguments["folder"]), arguments["stage"]
+    if dry:
+        return {}
+    options = start_options.load(folder)
+    if not is_secured(folder):
+        make_files(folder)
+        login = Credential(from_properties(admin_properties(folder))[ADMIN], "SCRAM-SHA-512")
+        for failure in filter(None, set_password(cluster, login.arguments(ADMIN), deadline, dry).values()):
+            raise failure
+        options = options.with_settings(secured_settings(folder, "PLAINTEXT"))
+    users = [user for user in options.settings.get("super.users", "").split(";") if user != _ANONYMOUS]
+    users += [] if stage == "require" else [_ANONYMOUS]
+    start_options.save(folder, options.with_settings({_MODE: stage, "super.users": ";".join(users)}))
+    return {Resource("security", str(folder)): None}
+
+
+ACTIONS: Final = {"store": store_stage}

@@ -1,0 +1,24 @@
+name: secure-running-cluster
+description: |
+  Give the nodes of this machine TLS, passwords and ACLs without stopping the cluster or changing its addresses.
+
+  Clients without a login keep working. When all have one, `logctl node secure require` refuses the others.
+parameters:
+  data: {type: text, description: The data folder of the nodes; yours if it is not given., default: null}
+steps:
+  - name: no replica is missing
+    check: cluster.under_replicated == 0 && size(cluster.missing_brokers) == 0
+    otherwise: restart nothing while replicas are missing; `logctl cluster health` shows which
+  - name: listeners accept TLS and logins
+    change: node secure
+    with: {stage: allow, data: "${data}"}
+    undo: none
+  - name: nodes use TLS among themselves
+    change: node secure
+    with: {stage: prefer, data: "${data}"}
+    gate: [offline-partitions, under-replicated]
+    undo: none
+  - name: elect the preferred leaders
+    change: partition elect
+    with: {preferred: true, everywhere: true}
+  - tell: Next, give each client a user and ACLs; then run `logctl node secure require`.
