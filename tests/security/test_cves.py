@@ -114,7 +114,7 @@ def test_a_request_that_has_timed_out_sends_nothing_more(tmp_path):
         buffer[:] = other
         node.resume()
         client.ask(address, MetadataRequest(topics=[]), Deadline(30))
-        assert client._traffic.bytes_sent < len(sent)
+        assert client.bytes_sent < len(sent)
 
 
 def test_the_tests_that_the_manual_names_exist():

@@ -63,8 +63,8 @@ class _Load:
         number = 0
         while not self._over.wait(_PAUSE_S):
             number += 1
-            self._producer.produce(self._topic, b"%d" % number, on_delivery=self._delivered)
             self.missing.add(b"%d" % number)
+            self._producer.produce(self._topic, b"%d" % number, on_delivery=self._delivered)
             self._producer.poll(0)
         if left := self._producer.flush(60):
             self.errors.append(f"{left} records were not acknowledged")
