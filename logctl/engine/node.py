@@ -41,6 +41,7 @@ from logctl.engine.limits import Limits
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.log_dir_setup import LogDirSetup
+from logctl.engine.node_disk import NodeDisk
 from logctl.engine.node_log import NodeLog
 from logctl.engine.peers import PeerEndpoint, Peers
 from logctl.engine.poller import TickLoop
@@ -123,7 +124,7 @@ class NodeProcess:
         """Called with the addresses when the first request can be answered."""
         self._diary_path = diary_path
         self._say = diary.say
-        self._disk = RealDisk()
+        self._disk = NodeDisk()
         self._folders = LogDirSetup(settings, self._disk, self._say)
         self._loop = TickLoop()
         self._parts: NodeComponents
@@ -422,6 +423,7 @@ class NodeProcess:
         if self._reader is not None:
             self._reader.join()
         self._loop.close()
+        self._disk.close()
         self._folders.unlock()
 
 

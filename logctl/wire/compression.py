@@ -94,7 +94,8 @@ def decompress(codec: int, data: Buffer, limit_bytes: int = DEFAULT_LIMIT_BYTES)
 
 
 def _compress_lz4(data: Buffer, level: int | None) -> bytes:
-    compressor = cramjam.lz4.Compressor(level, content_checksum=False, block_linked=False)
+    """Without a level the fast compressor, as in Kafka's clients: cramjam's default takes five times as long."""
+    compressor = cramjam.lz4.Compressor(level or 0, content_checksum=False, block_linked=False)
     compressor.compress(data)
     return bytes(compressor.finish())
 

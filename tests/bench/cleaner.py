@@ -6,7 +6,8 @@ Needs a JDK 17 and Maven (once, for Apache's artifacts).
 
 - speed: batches of 100 records of 200 bytes, uncompressed and lz4, ten updates of each key. The time runs from allowing
   the compaction until the broker says that the log is clean.
-- latency: produce latency of 1000 records/s on another topic, while nothing is compacted and while the node compacts.
+- latency: produce latency of 1000 records/s on another topic, while nothing is compacted and while the node compacts:
+  the mean of the p99 of loads of three seconds, from the beginning of the compaction to its end.
 - keys: small records, each with a key of its own, in a dedupe buffer that takes 10 million keys.
 
 Both brokers run all the time, and take turns. The first round, which brings a JVM to speed, is not in the table.
@@ -28,9 +29,9 @@ import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
+from statistics import fmean
 from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
@@ -169,19 +170,18 @@ def latency(one: Broker, options: argparse.Namespace, number: int, note: Note) -
     paced = f"paced-{number}"
     busy = Batches("none", 4 * options.mb * MILLION // RECORD_BYTES // 10)
     with closing_topic(one, paced, {}), filled(one, f"busy-{number}", busy, 4 * options.mb) as topic:
-        alone = p99_ms(one, paced)
-        with ThreadPoolExecutor() as aside:
-            compaction = aside.submit(compacted, one, topic, RECORD_BYTES)
-            meanwhile = p99_ms(one, paced)
-            if compaction.done():
-                print("the compaction was over before the load: give it more --mb", file=sys.stderr)
+        alone = fmean(p99_ms(one, paced) for _ in range(3))
+        end, windows = allow_compaction(one, topic), []
+        while cleaned_to(one, topic) < end:
+            windows.append(p99_ms(one, paced))
+    meanwhile = fmean(windows)
     note("latency: p99 ms", alone)
     note("latency, compacting: p99 ms", meanwhile)
     note("latency: ratio", meanwhile / alone)
 
 
 def p99_ms(one: Broker, topic: str) -> float:
-    return load(one, "pace", topic, "--seconds", "8", "--partitions", "1")["p99_ms"]
+    return load(one, "pace", topic, "--seconds", "3", "--partitions", "1")["p99_ms"]
 
 
 def keys(one: Broker, options: argparse.Namespace, number: int, note: Note) -> None:
@@ -231,7 +231,7 @@ def closing_topic(one: Broker, name: str, config: dict[str, str]) -> Iterator[Ad
 @contextmanager
 def filled(one: Broker, name: str, batches: Batches, mb: int) -> Iterator[str]:
     """A topic that is not compacted yet."""
-    config = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "1.0", "segment.bytes": str(32 << 20)}
+    config = {"retention.ms": "-1", "min.cleanable.dirty.ratio": "0.0", "segment.bytes": str(32 << 20)}
     with closing_topic(one, name, config), closing(Conversation(one.address)) as line:
         while code := line.ask(produce_request(name, batches.next()), 7).responses[0].partition_responses[0].error_code:
             assert code in (errors.UNKNOWN_TOPIC_OR_PARTITION, errors.NOT_LEADER_OR_FOLLOWER), code
@@ -263,17 +263,22 @@ class Compaction(NamedTuple):
     memory_mib: float
 
 
-def compacted(one: Broker, topic: str, record_bytes: int) -> Compaction:
-    """Allow the compaction, and wait for its end."""
+def allow_compaction(one: Broker, topic: str) -> int:
+    """Returns the offset up to which the log will be clean."""
     data = one.data if isinstance(one, ApacheNode) else one.directory / "data"
     end = max(int(path.stem) for path in (data / f"{topic}-0").glob("*.log"))
     assert end, "all of the topic is in the segment being written"
-    cpu_s, memory_mib = total_cpu_s(one.pid), 0.0
-    began = time.monotonic()
-    entry = ConfigEntry("min.cleanable.dirty.ratio", "0.0", incremental_operation=AlterConfigOpType.SET)
+    entry = ConfigEntry("cleanup.policy", "compact", incremental_operation=AlterConfigOpType.SET)
     resource = ConfigResource(ConfigResource.Type.TOPIC, topic, incremental_configs=[entry])
     admin = AdminClient({"bootstrap.servers": one.address})
     admin.incremental_alter_configs([resource])[resource].result(30)
+    return end
+
+
+def compacted(one: Broker, topic: str, record_bytes: int) -> Compaction:
+    """Allow the compaction, and wait for its end."""
+    cpu_s, memory_mib, began = total_cpu_s(one.pid), 0.0, time.monotonic()
+    end = allow_compaction(one, topic)
     while cleaned_to(one, topic) < end:
         for pid in process.children(one.pid) or [one.pid]:
             with suppress(OSError, StopIteration):  # it has just ended
