@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from logctl.admin.balance.balance_partitions import SIZES, BalancePartitions
 from logctl.admin.balance.planner import BalancedReplicas, BalanceGoal, PlacedPartition, balance
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.cluster.client import parse_addresses
 from logctl.admin.cluster.routing import ClusterBroker
-from logctl.admin.topics.reassignments import MOVES
+from logctl.admin.moves.goals import SIZES, BalancePartitions
+from logctl.admin.moves.reassignments import MOVES
 from logctl.errors import UsageError
 
 [WHERE] = parse_addresses("far:9092")

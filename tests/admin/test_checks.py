@@ -12,13 +12,13 @@ from logctl.admin.cluster.client import Client, parse_addresses
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.link import Address
 from logctl.admin.cluster.routing import Cluster, ClusterBroker, refusal
+from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import CHECKS, HealthFinding, Severity, find, judge, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched, look
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.admin.topics.logdirs import LogDirReplica as HeldReplica
-from logctl.admin.topics.throttles import RATES, REPLICAS, Throttles
 from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.describe_log_dirs import (

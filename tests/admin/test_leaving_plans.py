@@ -16,12 +16,12 @@ from logctl.admin.changes.undo import TakeBack
 from logctl.admin.cluster.client import Client, parse_addresses
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster, ClusterBroker
+from logctl.admin.moves.held import held_by, targets
+from logctl.admin.moves.owned_throttles import THROTTLES, MoveLimits
+from logctl.admin.moves.reassignments import MOVES
+from logctl.admin.moves.throttles import RATES
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder, forget_broker, set_aside
-from logctl.admin.nodes.drain import held_by, targets
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, voter
-from logctl.admin.topics.reassignments import MOVES
-from logctl.admin.topics.throttled_moves import THROTTLES, MoveLimits
-from logctl.admin.topics.throttles import RATES
 from logctl.errors import Declined, OperationFailed, UsageError
 from logctl.wire.messages.unregister_broker import UnregisterBrokerResponse
 

@@ -10,10 +10,10 @@ from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.cluster.client import parse_addresses
 from logctl.admin.cluster.routing import ClusterBroker
-from logctl.admin.topics.cancelled_moves import CancelMoves
-from logctl.admin.topics.move_partitions import MovePartitions, read_targets
-from logctl.admin.topics.reassignments import MOVES
-from logctl.admin.topics.throttled_moves import THROTTLES, MoveLimits
+from logctl.admin.moves.cancel import CancelMoves
+from logctl.admin.moves.move_partitions import MovePartitions, read_targets
+from logctl.admin.moves.owned_throttles import THROTTLES, MoveLimits
+from logctl.admin.moves.reassignments import MOVES
 from logctl.errors import OperationFailed, UsageError
 
 [WHERE] = parse_addresses("far:9092")

@@ -13,8 +13,8 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.cluster.client import Client, parse_addresses
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster
-from logctl.admin.topics.reassignments import held, move, observe_moves, observe_replicas
-from logctl.admin.topics.throttles import RATES, REPLICAS
+from logctl.admin.moves.reassignments import held, move, observe_moves, observe_replicas
+from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.alter_partition_reassignments import (

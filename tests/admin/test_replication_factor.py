@@ -7,8 +7,8 @@ import pytest
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.cluster.client import parse_addresses
 from logctl.admin.cluster.routing import ClusterBroker
-from logctl.admin.topics.reassignments import MOVES
-from logctl.admin.topics.replication_factor import ChangeReplicationFactor
+from logctl.admin.moves.reassignments import MOVES
+from logctl.admin.moves.replication_factor import ChangeReplicationFactor
 from logctl.errors import Declined, OperationFailed, UsageError
 
 [WHERE] = parse_addresses("far:9092")

@@ -23,10 +23,10 @@ from logctl.admin.changes.snapshot import Partition
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.link import NotOffered
 from logctl.admin.cluster.routing import Cluster
+from logctl.admin.moves.throttles import RATES, Throttles
 from logctl.admin.nodes.health import ClusterView, look, missing, unanswered
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.topics.logdirs import BrokerLogDir
-from logctl.admin.topics.throttles import RATES, Throttles
 from logctl.admin.wording import counted
 from logctl.errors import LogctlError, UsageError
 

@@ -30,7 +30,9 @@ from logctl.admin.cluster.capabilities import need
 from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.cluster.link import NotOffered
 from logctl.admin.cluster.routing import Cluster, refusal
-from logctl.admin.nodes.drain import HeldPartition, held_by, summary, targets
+from logctl.admin.moves.held import HeldPartition, held_by, summary, targets
+from logctl.admin.moves.owned_throttles import THROTTLES, Copied, MoveLimits, throttled
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, held
 from logctl.admin.nodes.voters import (
     KRAFT_VERSION,
     QUORUM,
@@ -42,8 +44,6 @@ from logctl.admin.nodes.voters import (
     tolerance,
     voter,
 )
-from logctl.admin.topics.reassignments import MOVES, TargetReplicas, arguments_of, held
-from logctl.admin.topics.throttled_moves import THROTTLES, Copied, MoveLimits, throttled
 from logctl.admin.wording import counted
 from logctl.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 from logctl.wire import errors

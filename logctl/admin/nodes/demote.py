@@ -12,11 +12,11 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Partition, Snapshot, Wants
-from logctl.admin.nodes.drain import HeldPartition, every_partition, refuse_unknown
+from logctl.admin.moves.held import HeldPartition, every_partition, refuse_unknown
+from logctl.admin.moves.move_partitions import MovePartitions
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.topics.changes import merged
 from logctl.admin.topics.elections import Elect, ElectionType
-from logctl.admin.topics.move_partitions import MovePartitions
-from logctl.admin.topics.reassignments import MOVES, TargetReplicas
 from logctl.admin.wording import counted
 
 

@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Wants
-from logctl.admin.nodes.drain import HeldPartition, every_partition, refuse_unknown
-from logctl.admin.topics.move_partitions import MovePartitions
-from logctl.admin.topics.reassignments import MOVES, TargetReplicas
-from logctl.admin.topics.throttled_moves import THROTTLES, MoveLimits
+from logctl.admin.moves.held import HeldPartition, every_partition, refuse_unknown
+from logctl.admin.moves.move_partitions import MovePartitions
+from logctl.admin.moves.owned_throttles import THROTTLES, MoveLimits
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 
 
 class FillNode(NamedTuple):

@@ -38,10 +38,10 @@ from logctl.admin.cluster.fenced import fenced_brokers
 from logctl.admin.cluster.positions import Place
 from logctl.admin.cluster.routing import Cluster, ClusterBroker, refusal
 from logctl.admin.configs.configs import Entity, describe_each
+from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.nodes.open_listeners import SETTINGS, open_listeners
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.topics.logdirs import BrokerLogDir, log_dir_from
-from logctl.admin.topics.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 

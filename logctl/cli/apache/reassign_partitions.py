@@ -15,7 +15,7 @@ from logctl.errors import LogctlError, UsageError
 if TYPE_CHECKING:
     from logctl.admin.cluster.positions import Place
     from logctl.admin.contexts.session import Session
-    from logctl.admin.topics.reassignments import TargetReplicas
+    from logctl.admin.moves.reassignments import TargetReplicas
 
 PURPOSE = "This tool helps to move topic partitions between replicas."
 OPTIONS = """
@@ -73,7 +73,7 @@ def failed(error: LogctlError) -> int:
 
 
 def _targets(given: GivenOptions) -> tuple[TargetReplicas, ...]:
-    from logctl.admin.topics.move_partitions import read_targets
+    from logctl.admin.moves.move_partitions import read_targets
 
     path = given.text("reassignment-json-file") or ""
     try:
@@ -90,7 +90,7 @@ def _dashed(place: Place) -> str:
 
 
 def _generate(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.topics.move_partitions import parse_brokers
+    from logctl.admin.moves.move_partitions import parse_brokers
     from logctl.admin.topics.spread import spread
 
     names = _topics_in(given.text("topics-to-move-json-file") or "")
@@ -172,7 +172,7 @@ def _document(placed: Mapping[Place, Sequence[int]], directories: Mapping[tuple[
 
 def _execute(session: Session, given: GivenOptions) -> None:
     """Waits until the cluster has accepted the reassignment; --verify reports how it went on."""
-    from logctl.admin.topics.reassignments import under_way
+    from logctl.admin.moves.reassignments import under_way
 
     targets = _targets(given)
     every = _replicas(session, [one.place[0] for one in targets])
@@ -211,7 +211,7 @@ def _begin(session: Session, path: str, throttle: int | None) -> None:
 
 
 def _verify(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.topics.reassignments import under_way
+    from logctl.admin.moves.reassignments import under_way
 
     targets = _targets(given)
     current = _replicas(session, [one.place[0] for one in targets])
@@ -242,7 +242,7 @@ def _clear_throttles(session: Session, targets: Sequence[TargetReplicas]) -> Non
 
 
 def _cancel(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.topics.reassignments import under_way
+    from logctl.admin.moves.reassignments import under_way
 
     targets = _targets(given)
     moving = under_way(session.cluster, None, session.deadline)
@@ -260,7 +260,7 @@ def _cancel(session: Session, given: GivenOptions) -> None:
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.topics.reassignments import under_way
+    from logctl.admin.moves.reassignments import under_way
 
     moving = under_way(session.cluster, None, session.deadline)
     if not moving:

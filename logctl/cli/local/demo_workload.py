@@ -21,11 +21,11 @@ from logctl.admin.changes.runner import Answer, Origin, plan_change
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.groups.reader import GroupReader
+from logctl.admin.moves.owned_throttles import restore_throttles, set_throttles
+from logctl.admin.moves.reassignments import TargetReplicas, arguments_of, move
 from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.admin.records.producer import ProduceOptions, Producer
 from logctl.admin.records.text import LineFormat
-from logctl.admin.topics.reassignments import TargetReplicas, arguments_of, move
-from logctl.admin.topics.throttled_moves import restore_throttles, set_throttles
 from logctl.errors import LogctlError
 
 _TIMEOUT_S: Final = 30.0

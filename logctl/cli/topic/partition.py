@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from logctl.admin.listings.listing import View
-from logctl.admin.topics import move_listing
+from logctl.admin.moves import move_listing
 from logctl.admin.topics.partition_listing import LISTED, is_meant, items_of
 from logctl.cli.shell.command import Look, monitoring, reading
 from logctl.cli.shell.registered import add_changes
@@ -105,7 +105,7 @@ def moves_command(session: Session) -> Look:
     Example:
       logctl partition moves --watch 5s
     """
-    from logctl.admin.topics.move_monitor import MoveMonitor
+    from logctl.admin.moves.monitor import MoveMonitor
 
     monitor = MoveMonitor()
 

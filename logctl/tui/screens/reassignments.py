@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 from weakref import WeakKeyDictionary
 
-from logctl.admin.topics.move_listing import LISTED
+from logctl.admin.moves.move_listing import LISTED
 from logctl.tui.actions import NOTHING, changes, opens
 from logctl.tui.collect import Item, PolledSource, ReadItems
 from logctl.tui.columns import WARNING, TableColumn, all_listed
@@ -16,15 +16,15 @@ from logctl.tui.view import ResourceView
 if TYPE_CHECKING:
     from logctl.admin.cluster.routing import Cluster
     from logctl.admin.contexts.session import Session
-    from logctl.admin.topics.move_monitor import MoveMonitor
+    from logctl.admin.moves.monitor import MoveMonitor
 
 _monitors: WeakKeyDictionary[Cluster, MoveMonitor] = WeakKeyDictionary()
 """Of each connection: rates are found by comparing looks."""
 
 
 def _moves(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.topics.move_listing import listed
-    from logctl.admin.topics.move_monitor import MoveMonitor
+    from logctl.admin.moves.monitor import MoveMonitor
+    from logctl.admin.moves.move_listing import listed
 
     monitor = _monitors.setdefault(session.cluster, MoveMonitor())
     found = monitor.look(session.cluster, session.deadline)
@@ -33,7 +33,7 @@ def _moves(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _throttles(session: Session, visible: Sequence[str]) -> ReadItems:
     """The rates on brokers; without one, replicas that are named on topics are not throttled."""
-    from logctl.admin.topics.throttles import replication_throttles
+    from logctl.admin.moves.throttles import replication_throttles
 
     session.cluster.refresh(session.deadline)
     found = replication_throttles(session.cluster, (), session.deadline)

@@ -28,8 +28,8 @@ def drain(
     cluster goes on moving. New topics may be placed on the broker afterwards. A throttle is removed at the end; after
     an interruption `logctl audit resume` does that.
     """
+    from logctl.admin.moves.owned_throttles import pace_of
     from logctl.admin.nodes.decommission import Decommission
-    from logctl.admin.topics.throttled_moves import pace_of
 
     return Decommission(node, drain=True, only_drain=True, pace=pace_of(throttle, batch))
 
@@ -49,9 +49,9 @@ def decommission(
     under another name; one that runs elsewhere must be stopped there, and the command repeated. --timeout is how long
     nothing may get on. Replaces kafka-cluster unregister.
     """
+    from logctl.admin.moves.owned_throttles import pace_of
     from logctl.admin.nodes.decommission import Decommission
     from logctl.admin.nodes.local_node import DecommissionHere
-    from logctl.admin.topics.throttled_moves import pace_of
 
     return DecommissionHere(Decommission(node, drain, pace=pace_of(throttle, batch)), data)
 
@@ -65,8 +65,8 @@ def fill(
     Waits until all have arrived, however long that takes; --timeout is how long nothing may get on. After Ctrl-C the
     cluster goes on moving. A throttle is removed at the end; after an interruption `logctl audit resume` does that.
     """
+    from logctl.admin.moves.owned_throttles import pace_of
     from logctl.admin.nodes.fill import FillNode
-    from logctl.admin.topics.throttled_moves import pace_of
 
     return FillNode(node, pace_of(throttle, batch))
 

@@ -69,9 +69,9 @@ def move(
     cluster goes on moving; `logctl partition moves` shows how far it is. A throttle is removed at the end; after an
     interruption `logctl audit resume` does that. Replaces kafka-reassign-partitions --execute.
     """
-    from logctl.admin.topics.move_partitions import MovePartitions, parse_brokers, read_targets
+    from logctl.admin.moves.move_partitions import MovePartitions, parse_brokers, read_targets
+    from logctl.admin.moves.owned_throttles import pace_of
     from logctl.admin.topics.partitions import parse_places
-    from logctl.admin.topics.throttled_moves import pace_of
     from logctl.files.text import read_text, source_name
 
     pace = pace_of(throttle, batch)
@@ -107,8 +107,8 @@ def balance(
     cluster goes on moving, and `logctl partition moves` shows how far it is. A throttle is removed at the end; after an
     interruption `logctl audit resume` does that.
     """
-    from logctl.admin.balance.balance_partitions import BalancePartitions
-    from logctl.admin.topics.throttled_moves import pace_of
+    from logctl.admin.moves.goals import BalancePartitions
+    from logctl.admin.moves.owned_throttles import pace_of
 
     return BalancePartitions(by == "bytes", tolerance, exclude, pace_of(throttle, batch))
 
@@ -125,7 +125,7 @@ def cancel_move(
 
     Replaces kafka-reassign-partitions --cancel.
     """
-    from logctl.admin.topics.cancelled_moves import CancelMoves
+    from logctl.admin.moves.cancel import CancelMoves
     from logctl.admin.topics.partitions import parse_places
 
     if bool(partitions) == everywhere:
@@ -139,6 +139,6 @@ def unthrottle() -> Unresolved:
 
     For those that an interrupted reassignment has left. One that still runs goes on without a limit.
     """
-    from logctl.admin.topics.throttle_removal import RemoveThrottles
+    from logctl.admin.moves.throttle_changes import RemoveThrottles
 
     return RemoveThrottles()

@@ -66,9 +66,9 @@ def alter(
     kafka-topics --alter.
     """
     from logctl.admin.configs.input import plain_settings
+    from logctl.admin.moves.replication_factor import ChangeReplicationFactor
     from logctl.admin.topics.alter import AlterTopic
     from logctl.admin.topics.partitions import parse_assignment
-    from logctl.admin.topics.replication_factor import ChangeReplicationFactor
 
     settings: dict[str, str | None] = {**plain_settings(config or {})}
     for name in delete_config:

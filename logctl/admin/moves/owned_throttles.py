@@ -20,8 +20,8 @@ from logctl.admin.cluster.routing import Cluster
 from logctl.admin.configs.amounts import is_small_rate, size_bytes, small_rate_warning
 from logctl.admin.configs.changes import change_settings
 from logctl.admin.configs.configs import Entity
-from logctl.admin.topics.reassignments import TargetReplicas
-from logctl.admin.topics.throttles import RATES, REPLICAS, replication_throttles
+from logctl.admin.moves.reassignments import TargetReplicas
+from logctl.admin.moves.throttles import RATES, REPLICAS, replication_throttles
 from logctl.errors import LogctlError, UsageError
 
 THROTTLES: Final = Resource("throttles", "rates")

@@ -13,9 +13,9 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.admin.cluster.capabilities import need
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster, refusal
-from logctl.admin.nodes.drain import HeldPartition, every_partition
+from logctl.admin.moves.held import HeldPartition, every_partition
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, under_way
 from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.admin.topics.reassignments import MOVES, TargetReplicas, arguments_of, under_way
 from logctl.admin.wording import counted
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors

@@ -13,8 +13,8 @@ from typing import Any, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Snapshot
 from logctl.admin.cluster.positions import Place
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.topics.reassignments import TargetReplicas
 from logctl.admin.wording import counted
 from logctl.errors import Declined, OperationFailed
 

@@ -24,9 +24,9 @@ from logctl.admin.cluster.capabilities import need
 from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.cluster.positions import Place
 from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.admin.moves.throttles import replication_throttles
 from logctl.admin.topics.logdirs import describe_log_dirs, leader_sizes
 from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.admin.topics.throttles import replication_throttles
 from logctl.admin.wording import counted
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors

@@ -8,11 +8,11 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.cluster.positions import Place
-from logctl.admin.nodes.drain import HeldPartition, every_partition, refuse_leaderless
+from logctl.admin.moves.held import HeldPartition, every_partition, refuse_leaderless
+from logctl.admin.moves.owned_throttles import THROTTLES, Copied, MoveLimits, throttled
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, held
 from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.topics.reassignments import MOVES, TargetReplicas, arguments_of, held
-from logctl.admin.topics.throttled_moves import THROTTLES, Copied, MoveLimits, throttled
 from logctl.admin.topics.topics import unknown_topics
 from logctl.admin.wording import counted
 from logctl.errors import OperationFailed, UsageError

@@ -12,12 +12,12 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wa
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster
 from logctl.admin.listings.units import size_text
-from logctl.admin.nodes.drain import HeldPartition, every_partition
+from logctl.admin.moves.held import HeldPartition, every_partition
+from logctl.admin.moves.move_partitions import MovePartitions
+from logctl.admin.moves.owned_throttles import THROTTLES, MoveLimits
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.topics.logdirs import describe_log_dirs
-from logctl.admin.topics.move_partitions import MovePartitions
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.topics.reassignments import MOVES, TargetReplicas
-from logctl.admin.topics.throttled_moves import THROTTLES, MoveLimits
 from logctl.admin.wording import counted
 from logctl.errors import UsageError
 

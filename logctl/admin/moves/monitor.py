@@ -10,9 +10,9 @@ from typing import Final, NamedTuple
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.positions import Place
 from logctl.admin.cluster.routing import Cluster
+from logctl.admin.moves.reassignments import under_way
+from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.topics.logdirs import describe_log_dirs, leader_sizes
-from logctl.admin.topics.reassignments import under_way
-from logctl.admin.topics.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.errors import LogctlError
 
 _LOOKS_KEPT: Final = 15

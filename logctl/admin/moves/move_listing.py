@@ -9,7 +9,7 @@ from logctl.admin.listings.columns import USEFUL, Column, duration, plain, rate,
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.admin.topics.move_monitor import RunningMove
+    from logctl.admin.moves.monitor import RunningMove
 
 
 class ListedMove(TypedDict):

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Snapshot, Wants
-from logctl.admin.nodes.drain import HeldPartition, every_partition, refuse_leaderless
-from logctl.admin.topics.reassignments import MOVES, TargetReplicas, arguments_of, held
+from logctl.admin.moves.held import HeldPartition, every_partition, refuse_leaderless
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, held
 from logctl.admin.topics.topics import check_name
 from logctl.admin.wording import counted
 from logctl.errors import Declined, OperationFailed, UsageError

@@ -8,8 +8,8 @@ from logctl.admin.changes.operation import Operation, Plan
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.configs import ALL_BROKERS, Entity
+from logctl.admin.moves.throttles import RATES, REPLICAS, replication_throttles
 from logctl.admin.topics.changes import CombinedOperation
-from logctl.admin.topics.throttles import RATES, REPLICAS, replication_throttles
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
