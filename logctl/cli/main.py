@@ -30,6 +30,7 @@ COMMANDS: Final = {
     "observe": "logctl.cli.observe",
     "topic": "logctl.cli.topic.topic",
     "partition": "logctl.cli.topic.partition",
+    "reassign": "logctl.cli.topic.reassign",
     "logdir": "logctl.cli.topic.logdir",
     "compact": "logctl.cli.topic.compact",
     "record": "logctl.cli.record.record",

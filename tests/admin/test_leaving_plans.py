@@ -16,10 +16,13 @@ from logctl.admin.changes.undo import TakeBack
 from logctl.admin.cluster.client import Client, parse_addresses
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster, ClusterBroker
-from logctl.admin.moves.held import held_by, targets
-from logctl.admin.moves.owned_throttles import THROTTLES, MoveLimits
+from logctl.admin.configs.configs import Entity
+from logctl.admin.moves.goals import MoveGoal
+from logctl.admin.moves.held import held_by
+from logctl.admin.moves.leftovers import UNCLAIMED
+from logctl.admin.moves.limits import MoveLimits, pace_of
 from logctl.admin.moves.reassignments import MOVES
-from logctl.admin.moves.throttles import RATES
+from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder, forget_broker, set_aside
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, voter
 from logctl.errors import Declined, OperationFailed, UsageError
@@ -64,7 +67,7 @@ HERE = LocalNodeFolder("/data/node-4", "/data")
 
 
 def where(seen: Snapshot) -> dict[str, tuple[int, ...]]:
-    found = targets(4, seen, seen.states[MOVES] or {})
+    found = MoveGoal(drain=(4,)).targets(seen)[0]
     return {f"{one.place[0]}:{one.place[1]}": one.replicas for one in found}
 
 
@@ -272,7 +275,8 @@ UNSET = dict.fromkeys(RATES)
 
 def paced(pace: MoveLimits) -> Any:
     seen = snapshot(topic("a", partition(0, 4, 1), partition(1, 1, 4), partition(2, 4, 2)))
-    seen.states[THROTTLES] = {"rates": {"1": UNSET, "2": {**UNSET, RATES[0]: "9"}, "3": UNSET, "4": UNSET}}  # type: ignore[index]
+    settings = {Entity("broker", node): UNSET for node in "134"} | {Entity("broker", "2"): {**UNSET, RATES[0]: "9"}}
+    seen.states[UNCLAIMED] = {"settings": settings | {Entity("topic", "a"): dict.fromkeys(REPLICAS)}}
     return Decommission(4, drain=True, only_drain=True, pace=pace).plan(seen)
 
 
@@ -284,12 +288,14 @@ def test_few_partitions_move_at_a_time_when_asked() -> None:
 def test_throttles_are_set_before_a_move_and_put_back_after_it() -> None:
     plan = paced(MoveLimits(bytes_per_s=50 << 20))
     assert [step.action for step in plan.steps] == ["throttles.set", "replicas.move", "throttles.restore"]
-    limit, _, lift = plan.steps
-    assert limit.arguments["partitions"] == [["a", 0, [4, 1], [3]], ["a", 1, [1, 4], [2]], ["a", 2, [4, 2], [3]]]
-    assert lift.arguments["rates"]["2"][RATES[0]] == "9"
-    assert (limit.undo.action, lift.undo.action) == (lift.action, limit.action), "moving back is throttled as well"
-    kept = plan.changes[-1]
-    assert (kept.resource, kept.after) == (THROTTLES, kept.before), "verification finds a throttle that has stayed"
+    claim = plan.steps[-1].arguments["claim"]
+    assert (claim["partitions"], claim["rates"]["2"][RATES[0]]) == ({"a": [0, 1, 2]}, "9")
+
+
+def test_throttles_are_put_back_again_when_a_wave_that_failed_is_resumed() -> None:
+    plan = paced(MoveLimits(bytes_per_s=50 << 20))
+    unmoved = {change.resource: change.before for change in plan.changes}
+    assert remaining(plan, {0, 2}, Snapshot("cluster", states=unmoved)).steps == (1, 2)
 
 
 def test_an_interrupted_move_still_has_its_throttles_to_put_back() -> None:
@@ -299,7 +305,7 @@ def test_an_interrupted_move_still_has_its_throttles_to_put_back() -> None:
     assert [plan.steps[number].action for number in left.steps] == ["throttles.restore"]
 
 
-@pytest.mark.parametrize("pace", [MoveLimits(bytes_per_s=0), MoveLimits(at_once=0)])
-def test_a_pace_without_progress_is_refused(pace: MoveLimits) -> None:
+@pytest.mark.parametrize("pace", [("0", None), (None, 0)])
+def test_a_pace_without_progress_is_refused(pace) -> None:
     with pytest.raises(UsageError):
-        Decommission(4, drain=True, pace=pace).check()
+        Decommission(4, drain=True, pace=pace_of(*pace)).check()

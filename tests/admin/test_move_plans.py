@@ -10,11 +10,17 @@ from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.cluster.client import parse_addresses
 from logctl.admin.cluster.routing import ClusterBroker
+from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.cancel import CancelMoves
-from logctl.admin.moves.move_partitions import MovePartitions, read_targets
-from logctl.admin.moves.owned_throttles import THROTTLES, MoveLimits
+from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, room_bytes
+from logctl.admin.moves.leftovers import UNCLAIMED
+from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.move_partitions import MovePartitions
+from logctl.admin.moves.reassignment_files import read_targets
 from logctl.admin.moves.reassignments import MOVES
-from logctl.errors import OperationFailed, UsageError
+from logctl.admin.moves.throttles import RATES, REPLICAS
+from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.errors import Declined, OperationFailed, StalePlan, UsageError
 
 [WHERE] = parse_addresses("far:9092")
 MOVING = {"a:1": {"adding": [3], "removing": [2]}}
@@ -24,7 +30,8 @@ def snapshot(moving: dict[str, Any] | None = None) -> Snapshot:
     replicas = [(1, 2), (2, 1, 3) if moving else (2, 1)]
     partitions = tuple(Partition(number, ids[0], 0, ids, ids, ()) for number, ids in enumerate(replicas))
     brokers = {node: ClusterBroker(node, WHERE, None) for node in (1, 2, 3)}
-    states = {MOVES: moving or {}, THROTTLES: {"rates": {}}}
+    unset = {Entity("broker", str(node)): dict.fromkeys(RATES) for node in brokers}
+    states = {MOVES: moving or {}, UNCLAIMED: {"settings": unset | {Entity("topic", "a"): dict.fromkeys(REPLICAS)}}}
     return Snapshot("cluster", brokers, {"a": Topic("a", bytes(16), False, partitions)}, states=states)
 
 
@@ -92,3 +99,110 @@ def test_only_what_moves_is_cancelled() -> None:
     assert step.undo.arguments == {"partitions": [["a", 1, [1, 3]]]}
     assert CancelMoves({"a": (0,)}).plan(snapshot(MOVING)).steps == ()
     assert CancelMoves().plan(snapshot()).notes == ("none of them is being moved",)
+
+
+def execute(seen, **arguments):
+    operation = find("reassign", "execute").operation(arguments)
+    operation.check()
+    return operation.plan(seen)
+
+
+def with_state(resource, **fields):
+    return snapshot()._replace(states={**snapshot().states, resource: fields})
+
+
+def with_topic_b(*replicas, isr):
+    other = Topic("b", bytes(16), False, (Partition(0, replicas[0], 0, replicas, isr, ()),))
+    return snapshot()._replace(topics={**snapshot().topics, "b": other})
+
+
+def disk(broker, usable_bytes, path="/data", cordoned=False):
+    return BrokerLogDir(broker, path, 1000, usable_bytes, cordoned, ())
+
+
+DRAIN = {"drain": ["2"]}
+ONE_RACK = {**snapshot().brokers, 1: ClusterBroker(1, WHERE, "x")}
+
+
+@pytest.mark.parametrize(
+    ("gate", "seen", "goal", "sentence"),
+    [
+        ("under-replicated", with_topic_b(1, 3, isr=(1,)), DRAIN, "under-replicated: b:0"),
+        ("broker-down", with_topic_b(1, 9, isr=(1,)), DRAIN, "are down: 9"),
+        ("moving", with_state(MOVES, **{"c:0": {}}), DRAIN, "another reassignment is running: c:0"),
+        ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "these have none: 2, 3"),
+        ("min-isr", with_state(MIN_ISR, min_isr={"a": 2}), {"replication_factor": ["a=1"]}, "min.insync.replicas"),
+        ("disk", with_state(DISKS, log_dirs=[disk(3, 150)], sizes={("a", 0): 51}), DRAIN, "51 B on broker 3"),
+        (
+            "slow-throttle",
+            with_state(WRITE_RATES, write_rates={("a", 0): 1 << 20}),
+            DRAIN | {"throttle": "2MiB"},
+            "must be above the 2.0 MiB/s",
+        ),
+    ],
+)
+def test_a_gate_refuses_with_its_override(gate, seen, goal, sentence):
+    with pytest.raises(Declined, match=sentence) as refusal:
+        execute(seen, **goal)
+    assert refusal.value.hint.endswith(f"add --allow {gate}")
+    assert execute(seen, **goal, allow=[gate]).warnings == (refusal.value.message,)
+
+
+def test_replacing_a_dead_broker_needs_no_override():
+    plan = execute(with_topic_b(1, 9, isr=(1,)), replace=["9=3"], throttle="none")
+    assert (plan.steps[0].arguments["partitions"], plan.warnings) == ([["b", 0, [1, 3]]], ())
+
+
+def test_an_automatic_throttle_begins_above_what_is_written():
+    plan = execute(with_state(WRITE_RATES, write_rates={("a", 0): 20 << 20}), **DRAIN)
+    assert plan.steps[0].arguments["claim"]["bytes_per_s"] == 51 << 20
+
+
+def test_the_plan_shows_what_is_copied_and_what_brokers_hold():
+    seen = with_state(DISKS, sizes={("a", 0): 2 << 20, ("a", 1): 1 << 20})
+    assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
+        "drain broker 2: 2 partitions in 2 waves, 1 leader change, about 3.0 s at 1.0 MiB/s",
+        "copies 3.0 MiB; no plan can copy less than 3.0 MiB",
+        "  broker 1: replicas 2 -> 2, leaders 1 -> 1, bytes 3.0 MiB -> 3.0 MiB",
+        "  broker 2: replicas 2 -> 0, leaders 1 -> 0, bytes 3.0 MiB -> 0 B",
+        "  broker 3: replicas 0 -> 2, leaders 0 -> 1, bytes 0 B -> 3.0 MiB",
+    )
+
+
+def test_pinned_topics_and_cordoned_or_excluded_brokers_stay():
+    assert execute(snapshot(), balance="replicas").steps
+    assert not execute(snapshot(), balance="replicas", pin=["?"]).steps
+    assert not execute(snapshot(), balance="replicas", exclude=["3"]).steps
+    assert not execute(with_state(DISKS, log_dirs=[disk(3, 900, cordoned=True)]), balance="replicas").steps
+
+
+def test_directories_on_one_volume_have_its_room_once():
+    assert room_bytes([disk(1, 500), disk(1, 501, "/other")]) == {1: 400}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ({}, "no goal was named"),
+        ({"balance": "bytes", "tolerance": 101}, "percentage from 0 to 100"),
+        ({"balance": "bytes"}, "does not report the sizes"),
+        ({"drain": ["two"]}, "'two' is not a whole number"),
+        ({"drain": ["7"]}, "broker 7 is not running and holds no replica"),
+        (DRAIN | {"exclude": ["2"]}, "broker 2 is named twice"),
+        (DRAIN | {"pin": ["aa"]}, "topic aa does not exist"),
+        (DRAIN | {"allow": ["all"]}, "no such gate"),
+        (DRAIN | {"throttle": "fast"}, "this is not a rate"),
+        (DRAIN | {"file": "moves.json"}, "the file says"),
+    ],
+)
+def test_a_goal_that_cannot_be_is_refused(arguments, message):
+    with pytest.raises((UsageError, OperationFailed), match=message):
+        execute(snapshot(), **arguments)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_file_that_is_out_of_date_is_refused(tmp_path, encoding):
+    text = '{"partitions": [\r\n{"topic": "a", "partition": 0, "replicas": [1, 3], "from": [2, 3]}]} \r\n'
+    (tmp_path / "moves").write_text(text, encoding=encoding)
+    with pytest.raises(StalePlan, match="a:0 was expected on brokers 2,3, and is on 1,2"):
+        execute(snapshot(), file=str(tmp_path / "moves"))

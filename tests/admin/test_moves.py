@@ -13,8 +13,9 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.cluster.client import Client, parse_addresses
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster
-from logctl.admin.moves.reassignments import held, move, observe_moves, observe_replicas
+from logctl.admin.moves.reassignments import held, observe_moves, observe_replicas
 from logctl.admin.moves.throttles import RATES, REPLICAS
+from logctl.admin.moves.wave_run import move
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.alter_partition_reassignments import (
@@ -116,7 +117,7 @@ def ended(steps: Generator[Any, None, Any], each: Callable[[Any], None]) -> Any:
 
 def test_a_partition_is_where_it_was_until_the_move_is_over(cluster: tuple[Cluster, Moving]) -> None:
     client, moving = cluster
-    assert observe_replicas(client, ("a:0",), Deadline(5)).states == {"a:0": {"brokers": [1]}}
+    assert observe_replicas(client, ("a:0",), Deadline(5)).states == {"a:0": {"brokers": [1], "in_progress": True}}
     seen = observe_moves(client, ("all",), Deadline(5)).states["all"]
     assert seen == {"a:0": {"adding": [2], "removing": [1]}}
     moving.over = True

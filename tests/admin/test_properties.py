@@ -285,7 +285,7 @@ def test_a_client_enters_with_tls_and_login_however_its_file_was_saved(tmp_path:
     assert (found.protocol, found.login) == ("SASL_SSL", ("SCRAM-SHA-256", "jörg", Secret("schlüssel"), False))
     assert found.tls is not None
     assert found.tls.trust is not None
-    assert found.tls.trust[1:] == ("/etc/kafka/trust.p12", None, Secret("changeit"), False)
+    assert found.tls.trust[1:] == ("/etc/kafka/trust.p12", None, Secret("changeit"))
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])

@@ -7,8 +7,9 @@ import pytest
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.cluster.client import parse_addresses
 from logctl.admin.cluster.routing import ClusterBroker
+from logctl.admin.moves.goals import MoveGoal
+from logctl.admin.moves.reassign import Reassign
 from logctl.admin.moves.reassignments import MOVES
-from logctl.admin.moves.replication_factor import ChangeReplicationFactor
 from logctl.errors import Declined, OperationFailed, UsageError
 
 [WHERE] = parse_addresses("far:9092")
@@ -26,7 +27,7 @@ def snapshot(*topics: Topic, racks: dict[int, str | None] | None = None) -> Snap
 
 
 def moved(seen: Snapshot, factor: int) -> dict[int, list[int]]:
-    [step] = ChangeReplicationFactor("a", factor).plan(seen).steps
+    [step] = Reassign(MoveGoal(factors={"a": factor})).plan(seen).steps
     return {number: replicas for _, number, replicas in step.arguments["partitions"]}
 
 
@@ -46,20 +47,20 @@ def test_the_replica_that_is_not_in_sync_goes_first_and_the_preferred_leader_sta
 
 
 def test_undo_restores_the_replicas() -> None:
-    [step] = ChangeReplicationFactor("a", 3).plan(snapshot(topic("a", (1, 2)))).steps
+    [step] = Reassign(MoveGoal(factors={"a": 3})).plan(snapshot(topic("a", (1, 2)))).steps
     assert step.undo is not None
-    assert step.undo.arguments == {"partitions": [["a", 0, [1, 2]]]}
+    assert step.undo.arguments["partitions"] == [["a", 0, [1, 2]]]
 
 
 def test_what_is_so_already_needs_no_step() -> None:
-    plan = ChangeReplicationFactor("a", 2).plan(snapshot(topic("a", (1, 2))))
-    assert (plan.steps, plan.notes) == ((), ("every partition of topic a has 2 replicas",))
+    plan = Reassign(MoveGoal(factors={"a": 2})).plan(snapshot(topic("a", (1, 2))))
+    assert (plan.steps, plan.notes) == ((), ("change the replication factor of topic a to 2: no replica has to move",))
 
 
 def test_what_cannot_be_is_refused() -> None:
     with pytest.raises(UsageError, match="cannot have 0 replicas"):
-        ChangeReplicationFactor("a", 0).check()
+        Reassign(MoveGoal(factors={"a": 0})).check()
     with pytest.raises(Declined, match="5 replicas need as many brokers, and 4 are running"):
-        ChangeReplicationFactor("a", 5).plan(snapshot(topic("a", (1,))))
+        Reassign(MoveGoal(factors={"a": 5})).plan(snapshot(topic("a", (1,))))
     with pytest.raises(OperationFailed, match="topic a does not exist"):
-        ChangeReplicationFactor("a", 2).plan(snapshot(topic("b", (1,))))
+        Reassign(MoveGoal(factors={"a": 2})).plan(snapshot(topic("b", (1,))))

@@ -21,9 +21,7 @@ EXCUSED = {
     "node join": OF_THIS_MACHINE + "tests/cli/test_node_joining.py",
     "node format": OF_THIS_MACHINE + "tests/cli/test_node.py",
     "node status": OF_THIS_MACHINE + "tests/cli/test_node.py",
-    **dict.fromkeys(
-        ("node ssh-check", "node exec", "node logs", "node install"), "it is about machines: tests/remote"
-    ),
+    **dict.fromkeys(("node ssh-check", "node exec", "node logs", "node install"), "it is about machines: tests/remote"),
     "engine install": OF_THIS_MACHINE + "tests/cli/test_engine.py",
     "engine list": OF_THIS_MACHINE + "tests/cli/test_engine.py",
     **dict.fromkeys(
@@ -36,6 +34,18 @@ EXCUSED = {
     **dict.fromkeys(
         ("token create", "token renew", "token expire", "token list"), "it needs a login: tests/logins/test_tokens.py"
     ),
+    **dict.fromkeys(
+        (
+            *(
+                f"reassign {verb}"
+                for verb in ("plan", "show", "execute", "status", "verify", "cancel", "rollback", "list")
+            ),
+            *(f"reassign throttle {verb}" for verb in ("show", "set", "clear")),
+            *("topic set-rf", "partition transfer-leader", "node undrain"),
+        ),
+        "it needs clusters of its own: tests/cluster/test_moving_data.py",
+    ),
+    "logdir move": "it needs a node with two directories: tests/clients/test_log_dirs.py",
     "tls init": OF_THIS_MACHINE + "tests/cli/test_tls.py",
     "tls list": OF_THIS_MACHINE + "tests/cli/test_tls.py",
     "apache link": OF_THIS_MACHINE + "tests/cli/test_apache_scripts.py",

@@ -97,7 +97,7 @@ FOLDERS = {
         "groups": {"changes", "cluster", "contexts", "listings", "records", "topics", "transactions"},
         "transactions": {"changes", "cluster", "listings", "topics"},
         "access": {"changes", "cluster", "configs", "contexts", "listings", "nodes", "topics"},
-        "nodes": {"changes", "cluster", "configs", "contexts", "listings", "moves", "topics"},
+        "nodes": {"balance", "changes", "cluster", "configs", "contexts", "listings", "moves", "topics"},
         "moves": {"balance", "changes", "cluster", "configs", "contexts", "listings", "topics"},
         "remote": {"changes", "cluster", "contexts", "listings"},
         "state": {"access", "changes", "cluster", "configs", "contexts", "topics"},

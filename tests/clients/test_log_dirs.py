@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
@@ -12,6 +13,7 @@ from clients.test_kill import final_read, make_progress
 from kafka.admin import KafkaAdminClient
 from kafka.errors import NoError
 from support.clients import Client
+from support.command_runner import run_command
 from support.engines import Node, started
 from support.history import check
 from support.waiting import wait_until
@@ -63,3 +65,30 @@ def moves_there_and_back(node: Node, dirs: list[str], progress: Callable[[], Non
             progress()
             move(admin, target)
         progress()
+
+
+def test_logctl_moves_levels_and_follows_a_file(engine: str, tmp_path: Path) -> None:
+    usual = local.log_dir_of(tmp_path, 1) if engine == "logctl" else tmp_path / "data"
+    first, second = str(usual), str(tmp_path / "second")
+    with started(engine, tmp_path, {"log.dirs": f"{first},{second}"}) as node:
+
+        def logctl(*words, code=0, stdin=b""):
+            done = run_command(*words, "-b", node.address, stdin=stdin)
+            assert done.code == code, done.err
+            return done.out + done.err
+
+        def in_second():
+            return sorted(path.name for path in Path(second).glob("orders-?"))
+
+        create_topic(node.address, "orders", 2)
+        for partition in "01":
+            logctl("record", "produce", "orders", "--partition", partition, stdin=b"record\n" * 1000)
+        move = "logdir", "move", "--broker", "1", "--allow", "disk", "-y"
+        assert f"these do: {first}, {second}" in logctl(*move, "orders", "--to", "/absent", code=1)
+        logctl(*move, "orders", "--to", second, "--throttle", "10MiB")
+        assert (in_second(), logctl("reassign", "throttle", "show", "-o", "name")) == (["orders-0", "orders-1"], "")
+        logctl(*move)
+        assert len(in_second()) == 1
+        entries = [{"topic": "orders", "partition": one, "replicas": [1], "log_dirs": [first]} for one in (0, 1)]
+        logctl("reassign", "execute", "-", "--allow", "disk", "-y", stdin=json.dumps({"partitions": entries}).encode())
+        assert in_second() == []

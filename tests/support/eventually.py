@@ -16,4 +16,4 @@ def settles(look: Callable[[], Seen], wanted: Seen, timeout_s: float = 20.0) -> 
     while seen != wanted and time.monotonic() < deadline:
         time.sleep(0.05)
         seen = look()
-    assert seen == wanted
+    assert seen == wanted, f"{seen!r} instead of {wanted!r}"

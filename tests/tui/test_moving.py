@@ -56,6 +56,23 @@ def test_a_move_is_begun_watched_and_cancelled(nodes):
         dash.wait_until_gone("a throttle is left")
 
 
+def test_a_goal_is_previewed_and_runs_with_the_time_left(nodes):
+    with dashboard(nodes[1].address, "reassignments") as dash:
+        dash.wait_for("no partition is being moved")
+        dash.press("b")
+        dash.wait_for("logctl reassign execute")
+        for tabs, text in ((2, "2"), (8, "100KiB"), (3, "disk")):
+            dash.press(*["tab"] * tabs, "ctrl+u")
+            dash.type(text)
+        dash.wait_for("--drain 2 --throttle 100KiB --allow disk")
+        dash.press("enter")
+        dash.wait_for("no plan can copy less than")
+        dash.press("y")
+        dash.wait_for(" left (")
+        run(nodes, "reassign", "cancel", "-y")
+        dash.wait_for("was cancelled")
+
+
 def test_a_throttle_that_is_left_is_removed(nodes):
     run(nodes, "config", "set", "--broker", "2", "follower.replication.throttled.rate=1048576", "-y")
     with dashboard(nodes[1].address, "reassignments", size=(80, 24)) as dash:

@@ -96,6 +96,9 @@ class Progressed(NamedTuple):
     total_bytes: int = 0
     left_s: float | None = None
     throttle_bytes_per_s: int | None = None
+    left_range_s: tuple[float, float] | None = None
+    stuck: str = ""
+    """Why it cannot end as things are."""
 
 
 class Waiting(NamedTuple):
@@ -195,7 +198,8 @@ MODULES: Final = {
     "quota": "logctl.admin.access.quotas",
     "transaction": "logctl.admin.transactions.transactions",
     "voter": "logctl.admin.nodes.voters",
-    "replicas": "logctl.admin.moves.reassignments",
+    "replicas": "logctl.admin.moves.wave_run",
+    "replica-dir": "logctl.admin.moves.log_dir_moves",
     "broker": "logctl.admin.nodes.decommission",
     "node": "logctl.admin.nodes.decommission",
     "restart": "logctl.admin.nodes.restart",
@@ -519,7 +523,8 @@ _LOOK: Final = {
     "replicas": "partition list",
     "broker": "node list",
     "node": "node status",
-    "throttles": "cluster health",
+    "throttles": "reassign throttle show",
+    "replica-dir": "logdir describe",
     "machine": "node logs",
 }
 """Kind of resource -> the command that shows it; settings for every other kind."""

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.journal import Journal
-from logctl.admin.changes.operation import Plan
+from logctl.admin.changes.operation import RESTORE_THROTTLES, Plan
 from logctl.admin.changes.plan_files import plan_from
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.errors import Declined, UsageError
@@ -118,7 +118,11 @@ class JournalledPlan:
         self.outcome, self.error = None, ""
 
     def _on_begun(self, entry: Mapping[str, Any]) -> None:
-        self.steps[int(entry["step"])] = StepRecord("begun")
+        number = int(entry["step"])
+        self.steps[number] = StepRecord("begun")
+        for later in [one for one in self.steps if one > number] if self.resumed_by else ():
+            if self.document["steps"][later]["action"] == RESTORE_THROTTLES:
+                del self.steps[later]
 
     def _on_outcome(self, entry: Mapping[str, Any]) -> None:
         errors = [one["error"]["message"] for one in entry["outcomes"] if one["error"] is not None]

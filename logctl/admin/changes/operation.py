@@ -7,7 +7,7 @@ file. States are plain dictionaries of what can be observed; None stands for "do
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol, runtime_checkable
 
 from logctl.admin.changes.risk import Risk
@@ -18,6 +18,10 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 __all__ = ["Change", "Operation", "Plan", "Risk", "Step", "Undo", "Unresolved"]
+
+
+RESTORE_THROTTLES: Final = "throttles.restore"
+"""The action of a step that cleans up after those before it: it is due again when one of these is."""
 
 
 class Change(NamedTuple):
@@ -94,6 +98,14 @@ class Plan(NamedTuple):
 
 
 PLAN_VERSION: Final = 1
+
+
+def joined_plans(title: str, plans: Sequence[Plan], cluster_id: str | None) -> Plan:
+    """One after the other, for resources that have observers of their own."""
+    changes = tuple(change for plan in plans for change in plan.changes)
+    steps = tuple(step for plan in plans for step in plan.steps)
+    warnings = tuple(warning for plan in plans for warning in plan.warnings)
+    return Plan(title, changes, steps, (), warnings, cluster_id, Wants(looks=tuple(one.resource for one in changes)))
 
 
 def _step_document(step: Step) -> dict[str, Any]:

@@ -61,6 +61,7 @@ _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "throttles": lambda name, seen: "the throttles of replication are as before",
     "compaction": lambda name, seen: f"triggered the compaction of topic {name}; its settings are as before",
     "replicas": lambda name, seen: f"{name} is now on brokers {', '.join(map(str, seen['brokers']))}",
+    "replica-dir": lambda name, seen: f"{name.replace('@', ' on broker ')} is now in {seen['path']}",
     "log": lambda name, seen: f"{name} now begins at offset {seen['start']}",
     "feature": lambda name, seen: f"{name} is now at level {seen['level']}",
     "voter": lambda name, seen: f"node {name} is now a voter",
@@ -94,7 +95,10 @@ def progress_text(event: Progressed) -> str:
     if event.total_bytes:
         parts.append(f"{size_text(event.done_bytes)} of {size_text(event.total_bytes)}")
     if event.left_s is not None and event.done < event.total:
-        parts.append(f"about {duration_text(int(event.left_s * 1000))} left")
+        span = " to ".join(duration_text(seconds * 1000) for seconds in event.left_range_s or ())
+        parts.append(f"about {duration_text(int(event.left_s * 1000))} left{f' ({span})' if span else ''}")
+    if event.stuck:
+        parts.append(f"stuck: {event.stuck}")
     if event.throttle_bytes_per_s is not None:
         parts.append(f"throttled to {rate_text(event.throttle_bytes_per_s)}")
     return ", ".join(parts)

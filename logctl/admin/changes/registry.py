@@ -42,8 +42,8 @@ if TYPE_CHECKING:
     Build = Callable[..., Operation | Unresolved]
 
 NOUNS: Final = (
-    "topic", "partition", "compact", "group", "config", "acl", "quota", "user", "token", "txn", "cluster", "node",
-    "state",
+    "topic", "partition", "reassign", "logdir", "compact", "group", "config", "acl", "quota", "user", "token", "txn",
+    "cluster", "node", "state",
 )  # fmt: skip
 """Those that have a module in `catalogue`, in the order in which front ends list them."""
 

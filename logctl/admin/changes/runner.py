@@ -13,6 +13,7 @@ journal keeps the change as interrupted, so that it can be resumed or undone.
 from __future__ import annotations
 
 import os
+import time
 from collections.abc import Generator, Iterable
 from contextlib import suppress
 from typing import Final, NamedTuple
@@ -144,7 +145,9 @@ def plan_change(session: Session, operation: Operation | Unresolved, origin: Ori
         operation = operation.resolve(session)
         operation.check()
     snapshot = observe(session.cluster, operation.wants(), session.deadline)
+    began_s = time.monotonic()
     plan = operation.plan(snapshot)
+    session.deadline.extend(time.monotonic() - began_s)  # the timeout is for the cluster, not for the planner
     if plan.cluster_id is None:
         plan = plan._replace(cluster_id=snapshot.cluster_id)
     return ChangeRun(session, plan, origin)

@@ -28,6 +28,8 @@ _SET_ON_THE_TOPIC: Final = 1
 
 State = Mapping[str, Any] | None
 """A resource as it can be observed, in plain values; None: it does not exist."""
+IN_PROGRESS: Final = "in_progress"
+"""In a state: it is still as it was, but the cluster is changing it."""
 
 
 class Resource(NamedTuple):
@@ -69,7 +71,9 @@ OBSERVERS: Final = {
     "voter": "logctl.admin.nodes.voters:observe_voters",
     "replicas": "logctl.admin.moves.reassignments:observe_replicas",
     "moves": "logctl.admin.moves.reassignments:observe_moves",
-    "sizes": "logctl.admin.moves.goals:observe_sizes",
+    "move-facts": "logctl.admin.moves.facts:observe_facts",
+    "throttle-claims": "logctl.admin.moves.leftovers:observe_claims",
+    "replica-dir": "logctl.admin.moves.log_dir_moves:observe_replica_dirs",
     "move": "logctl.admin.moves.cancel:observe_move",
     "compaction": "logctl.admin.topics.compaction:observe_compaction",
     "node": "logctl.admin.nodes.decommission:observe_directories",

@@ -10,7 +10,7 @@ from enum import Enum
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.operation import Change, Plan, Step
+from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
 from logctl.admin.configs.configs import HIDDEN, Entity
 from logctl.admin.configs.values import Types, same_value
@@ -165,10 +165,13 @@ def remaining(plan: Plan, done: Iterable[int], snapshot: Snapshot) -> Remaining:
         doubtful = (ChangeState.EITHER, ChangeState.BETWEEN)
         return index not in known and (not resources or any(found.get(one) in doubtful for one in resources))
 
-    steps = tuple(index for index in range(len(plan.steps)) if is_open(index))
+    steps: list[int] = []
+    for index, step in enumerate(plan.steps):
+        if is_open(index) or (steps and step.action == RESTORE_THROTTLES):
+            steps.append(index)
     unsettled = {resource for index in steps for resource in about(plan, plan.steps[index])}
     settled = {one for one, standing in found.items() if standing is ChangeState.DONE or one not in unsettled}
-    return Remaining(steps, frozenset(settled), known)
+    return Remaining(tuple(steps), frozenset(settled), known)
 
 
 def refuse_other_cluster(planned: str | None, found: str | None, whose: str) -> None:

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.history import FAILED, JournalledPlan
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.plan_files import secrets_missing
-from logctl.admin.changes.snapshot import Resource, Snapshot, State, Wants
+from logctl.admin.changes.snapshot import IN_PROGRESS, Resource, Snapshot, State, Wants
 from logctl.admin.changes.state_check import ChangeState, about, refuse_other_cluster, stale, standings, state_of
 from logctl.errors import OperationFailed
 from logctl.security.secrets import concealed
@@ -63,7 +63,8 @@ class TakeBack(NamedTuple):
         there = plan._replace(changes=tuple(one for one in plan.changes if one.resource in touched))
         found = standings(there, snapshot)
         self._refuse_made_again(there, snapshot)
-        return {resource for resource, standing in found.items() if standing is not ChangeState.OPEN}
+        begun = {resource for resource in found if (state_of(snapshot, resource) or {}).get(IN_PROGRESS)}
+        return begun | {resource for resource, standing in found.items() if standing is not ChangeState.OPEN}
 
     def _refuse_made_again(self, plan: Plan, snapshot: Snapshot) -> None:
         """Something that had an id when it was verified and has another one now only looks like what the plan left."""

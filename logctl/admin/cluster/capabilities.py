@@ -147,6 +147,7 @@ DescribeAcls                 | acl list
 CreateAcls                   | acl grant
 DeleteAcls                   | acl revoke
 DescribeConfigs              | config list, config get, config diff, topic describe
+AlterReplicaLogDirs          | logdir move
 DescribeLogDirs              | logdir list, topic size, cluster health
 CreatePartitions             | topic add-partitions
 CreateDelegationToken        | token create
@@ -156,8 +157,8 @@ DescribeDelegationToken      | token list
 DeleteGroups                 | group delete
 ElectLeaders                 | partition elect
 IncrementalAlterConfigs      | config set, config unset, config append, config subtract
-AlterPartitionReassignments  | partition move, partition cancel-move, node drain, node decommission
-ListPartitionReassignments   | partition moves, cluster health, node drain
+AlterPartitionReassignments  | reassign execute, reassign cancel, partition move, node drain, node decommission
+ListPartitionReassignments   | reassign status, partition moves, cluster health, node drain
 UnregisterBroker             | node decommission
 OffsetDelete                 | group delete-offsets
 DescribeClientQuotas         | quota list, quota explain

@@ -1,92 +1,110 @@
-"""Moves replicas so that every broker has its share of the cluster's bytes, or of its replicas."""
+"""What a reassignment is to achieve, and the planner's input for that from a snapshot."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from fnmatch import fnmatchcase
-from typing import Final, NamedTuple
+from types import MappingProxyType
+from typing import NamedTuple
 
-from logctl.admin.balance.planner import BalancedReplicas, BalanceGoal, PlacedPartition, balance
-from logctl.admin.changes.operation import Plan
-from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
-from logctl.admin.listings.units import size_text
-from logctl.admin.moves.held import HeldPartition, every_partition
-from logctl.admin.moves.move_partitions import MovePartitions
-from logctl.admin.moves.owned_throttles import THROTTLES, MoveLimits
+from logctl.admin.balance.layout import BalanceGoal, Measure, PlacedPartition
+from logctl.admin.balance.planner import BalancedReplicas, balance
+from logctl.admin.changes.snapshot import Snapshot
+from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
+from logctl.admin.moves.held import HeldPartition, every_partition, refuse_leaderless
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
-from logctl.admin.topics.logdirs import describe_log_dirs
-from logctl.admin.topics.partitions import place_text
+from logctl.admin.topics.topics import check_name, unknown_topics
 from logctl.admin.wording import counted
-from logctl.errors import UsageError
-
-SIZES: Final = Resource("sizes", "all")
+from logctl.errors import Declined, OperationFailed, UsageError
 
 
-class BalancePartitions(NamedTuple):
-    """`exclude`: names and shell patterns of topics whose replicas stay where they are."""
+class MoveGoal(NamedTuple):
+    """See BalanceGoal. `factors`: replication factors by topic. `pinned`: names and shell patterns of topics that stay
+    where they are."""
 
-    by_size: bool = True
+    by: Measure | None = None
+    drain: tuple[int, ...] = ()
+    replace: Mapping[int, int] = MappingProxyType({})
+    factors: Mapping[str, int] = MappingProxyType({})
+    repair_racks: bool = False
+    leaders: bool = False
     tolerance_percent: int = 5
-    exclude: tuple[str, ...] = ()
-    pace: MoveLimits = MoveLimits()
+    pinned: tuple[str, ...] = ()
+    excluded: tuple[int, ...] = ()
+
+    @property
+    def title(self) -> str:
+        """Empty when nothing is to be achieved."""
+        parts = [f"drain broker {broker}" for broker in self.drain]
+        parts += [f"replace broker {old} by {new}" for old, new in self.replace.items()]
+        parts += [f"change the replication factor of topic {name} to {count}" for name, count in self.factors.items()]
+        wishes = {"repair racks": self.repair_racks, f"balance {self.by}": self.by, "balance leaders": self.leaders}
+        return ", ".join([*parts, *(text for text, wanted in wishes.items() if wanted)])
+
+    @property
+    def _brokers(self) -> list[int]:
+        return [*self.drain, *self.replace, *self.replace.values(), *self.excluded]
 
     def check(self) -> None:
         """Raises UsageError."""
-        self.pace.check()
+        if not self.title:
+            raise UsageError("no goal was named", "for example --balance bytes, --drain 4 or --replace 4=5")
         if not 0 <= self.tolerance_percent <= 100:
             raise UsageError("the tolerance is a percentage from 0 to 100", "--tolerance 5")
+        if twice := [broker for broker in self._brokers if self._brokers.count(broker) > 1]:
+            raise UsageError(f"broker {twice[0]} is named twice", "it is drained, replaced, a replacement or excluded")
+        for name, factor in self.factors.items():
+            check_name(name)
+            if factor < 1:
+                raise UsageError(f"a topic cannot have {counted(factor, 'replica')}", "the factor is 1 or more")
 
-    def wants(self) -> Wants:
-        limited = (THROTTLES,) if self.pace.bytes_per_s is not None else ()
-        return Wants(None, looks=(MOVES, SIZES, *limited))
-
-    def plan(self, snapshot: Snapshot) -> Plan:
-        for failure in snapshot.failures.values():
-            raise failure
-        partitions = every_partition(snapshot, snapshot.states.get(MOVES) or {})
-        sizes = snapshot.states.get(SIZES) or {}
-        racks = {one.node_id: one.rack for one in snapshot.brokers.values()}
-        found = balance(
-            (self._placed(one, sizes) for one in partitions), BalanceGoal(racks, self.by_size, self.tolerance_percent)
+    def targets(self, snapshot: Snapshot) -> tuple[list[TargetReplicas], BalancedReplicas]:
+        """With the partitions that are on their way to the goal already. Raises Declined, OperationFailed."""
+        partitions, facts = every_partition(snapshot, snapshot.states.get(MOVES) or {}), facts_of(snapshot)
+        self._refuse_unknown(snapshot, partitions)
+        if self.by in ("bytes", "rate") and partitions and not facts.sizes:
+            raise OperationFailed("the cluster does not report the sizes of partitions", "balance replicas instead")
+        leaving = {*self.drain, *self.replace}
+        affected = [one for one in partitions if one.place[0] in self.factors or leaving & {*one.partition.replicas}]
+        refuse_leaderless(affected)
+        pinned = {name for name in snapshot.topics if any(fnmatchcase(name, pattern) for pattern in self.pinned)}
+        goal = BalanceGoal(
+            {one.node_id: one.rack for one in snapshot.brokers.values()},
+            self.by,
+            self.tolerance_percent,
+            frozenset(self.drain),
+            self.replace,
+            facts.closed_brokers.union(self.excluded) - leaving,
+            self.repair_racks,
+            self.leaders,
+            room_bytes(facts.log_dirs),
         )
-        title = f"balance the {'bytes' if self.by_size else 'replicas'} of {counted(len(racks), 'broker')}"
-        if not found.moved:
-            return Plan(title, notes=(self._settled(found),), cluster_id=snapshot.cluster_id)
-        listed = tuple(TargetReplicas(place, replicas) for place, replicas in found.moved.items())
-        moves = MovePartitions({}, listed=listed, pace=self.pace).plan(snapshot)
-        return moves._replace(title=title, summary=tuple(self._summary(found)))
+        found = balance((self._placed(one, facts, one.place[0] in pinned) for one in partitions), goal)
+        wanted = {one.place: one.target for one in affected if one.is_moving} | found.moved
+        return [TargetReplicas(place, replicas) for place, replicas in sorted(wanted.items())], found
 
-    def _placed(self, one: HeldPartition, sizes: Mapping[str, int]) -> PlacedPartition:
-        pinned = one.partition.leader is None or any(fnmatchcase(one.place[0], pattern) for pattern in self.exclude)
-        return PlacedPartition(one.place, one.target, sizes.get(place_text(one.place), 0), pinned)
+    def _placed(self, one: HeldPartition, facts: MoveFacts, is_pinned: bool) -> PlacedPartition:
+        return PlacedPartition(
+            one.place,
+            one.target,
+            facts.sizes.get(one.place, 0),
+            is_pinned or one.partition.leader is None,
+            facts.write_rates.get(one.place, 0),
+            self.factors.get(one.place[0], 0),
+            one.lagging,
+        )
 
-    def _settled(self, found: BalancedReplicas) -> str:
-        least, most = min(found.before.values()), max(found.before.values())
-        held = f"brokers hold between {self._amount(least)} and {self._amount(most)}"
-        return f"{held}, and no move of a replica brings them nearer to each other"
-
-    def _summary(self, found: BalancedReplicas) -> list[str]:
-        copied, least = size_text(found.copied_bytes), size_text(found.least_bytes)
-        return [
-            f"{copied} are copied for {counted(len(found.moved), 'partition')}; no plan can copy less than {least}",
-            *(
-                f"  broker {broker}: {self._amount(before)} -> {self._amount(found.after[broker])}"
-                for broker, before in found.before.items()
-            ),
-        ]
-
-    def _amount(self, held: int) -> str:
-        return size_text(held) if self.by_size else counted(held, "replica")
-
-
-def observe_sizes(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    """The size of a replica of each partition, as {"orders:3": bytes}: of the largest, where they differ."""
-    directories = describe_log_dirs(cluster, deadline)
-    sizes: dict[str, int] = {}
-    for _, replica in directories.replicas():
-        if not replica.is_future:
-            place = place_text((replica.topic, replica.partition))
-            sizes[place] = max(sizes.get(place, 0), replica.size_bytes)
-    return ObservedStates(dict.fromkeys(names, sizes), directories.failures)
+    def _refuse_unknown(self, snapshot: Snapshot, partitions: list[HeldPartition]) -> None:
+        """A typing mistake in a pin or an exclusion would move what was to stay."""
+        known = {*snapshot.brokers, *(broker for one in partitions for broker in one.partition.replicas)}
+        if unknown := [broker for broker in self._brokers if broker not in known]:
+            hint = f"there are {', '.join(map(str, sorted(known)))}"
+            raise OperationFailed(f"broker {unknown[0]} is not running and holds no replica", hint)
+        named = [*self.factors, *(name for name in self.pinned if not {*"*?["} & {*name})]
+        if missing := [name for name in named if name not in snapshot.topics]:
+            raise unknown_topics(missing, tuple(snapshot.topics))
+        if (factor := max(self.factors.values(), default=0)) > len(snapshot.brokers):
+            raise Declined(
+                f"{counted(factor, 'replica')} need as many brokers, and {len(snapshot.brokers)} are running",
+                "start more brokers first; `logctl node list` shows them",
+            )

@@ -1,20 +1,16 @@
-"""Where the replicas of a broker go when it is to hold none: a decision from what was seen, and nothing else.
-
-Each replica is replaced in its place, so that the order of preferred leaders stays: by a broker that is alive and does
-not have the partition; in a rack that none of the others is in, where there is one; among those the one that holds the
-fewest replicas, counting what this plan has given it. The same snapshot gives the same answer.
-"""
+"""The partitions of a snapshot, with their replicas before and after the reassignments that are in progress."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Snapshot
 from logctl.admin.cluster.positions import Place
-from logctl.admin.moves.reassignments import TargetReplicas
+from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.topics.partitions import place_text
+from logctl.admin.topics.topics import unknown_topics
 from logctl.admin.wording import counted
 from logctl.errors import Declined, OperationFailed
 
@@ -31,6 +27,30 @@ class HeldPartition(NamedTuple):
     partition: Partition
     settled: tuple[int, ...]
     target: tuple[int, ...]
+
+    @property
+    def is_moving(self) -> bool:
+        return self.settled != self.target
+
+    @property
+    def lagging(self) -> tuple[int, ...]:
+        """The replicas of before that are not in sync."""
+        return tuple(broker for broker in self.settled if broker not in self.partition.isr)
+
+
+def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | None]) -> list[HeldPartition]:
+    """These partitions by topic, None for all of one. Raises OperationFailed for one that does not exist."""
+    if missing := [name for name in places if name not in snapshot.topics]:
+        raise unknown_topics(missing, snapshot.names)
+    every = {one.place: one for one in every_partition(snapshot, snapshot.states.get(MOVES) or {})}
+    chosen = []
+    for name, numbers in places.items():
+        count = len(snapshot.topics[name].partitions)
+        for number in numbers or range(count):
+            if number >= count:
+                raise OperationFailed(f"topic {name} has no partition {number}", f"it has {count}, counted from 0")
+            chosen.append(every[name, number])
+    return chosen
 
 
 def refuse_unknown(node: int, snapshot: Snapshot) -> None:
@@ -59,40 +79,6 @@ def _all(snapshot: Snapshot, moving: Moving) -> Iterator[HeldPartition]:
             settled = tuple(broker for broker in one.replicas if broker not in move["adding"])
             target = tuple(broker for broker in one.replicas if broker not in move["removing"])
             yield HeldPartition((name, one.number), one, settled, target)
-
-
-def targets(node: int, snapshot: Snapshot, moving: Moving) -> list[TargetReplicas]:
-    """Where each partition of the broker shall be instead. Raises Declined when some cannot be anywhere else."""
-    load = Counter(broker for one in every_partition(snapshot, moving) for broker in one.target)
-    racks = {broker.node_id: broker.rack for broker in snapshot.brokers.values()}
-    others = snapshot.brokers.keys() - {node}
-    found, homeless = [], []
-    held = held_by(node, snapshot, moving)
-    refuse_leaderless(held)
-    for one in held:
-        rest = [broker for broker in one.target if broker != node]
-        if len(rest) == len(one.target):  # it is on its way already
-            found.append(TargetReplicas(one.place, one.target))
-            continue
-        taken = {racks.get(broker) for broker in rest} - {None}
-        candidates = [(racks[broker] in taken, load[broker], broker) for broker in others - set(rest)]
-        if not candidates:
-            homeless.append(one)
-            continue
-        _, _, chosen = min(candidates)
-        load[chosen] += 1
-        found.append(TargetReplicas(one.place, tuple(chosen if broker == node else broker for broker in one.target)))
-    _refuse_homeless(homeless, len(others))
-    return found
-
-
-def _refuse_homeless(homeless: list[HeldPartition], others: int) -> None:
-    if homeless:
-        wants = sorted({f"{one.place[0]} ({len(one.target)} replicas)" for one in homeless})
-        raise Declined(
-            f"{counted(others, 'other broker')} cannot hold what needs more: {listed(wants)}",
-            "add a broker first, or lower the replication factor: `logctl topic alter NAME --replication-factor N`",
-        )
 
 
 def refuse_leaderless(held: list[HeldPartition]) -> None:

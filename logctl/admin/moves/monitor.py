@@ -1,117 +1,157 @@
-"""Progress of running reassignments: bytes copied, rate and time left of each partition, from look to look."""
+"""Progress of running reassignments over the protocol alone: of each partition and of all, from look to look."""
 
 from __future__ import annotations
 
 import time
-from collections import deque
-from collections.abc import Callable, Mapping
-from typing import Final, NamedTuple
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
 
+from logctl.admin.balance.waves import ReplicaMove, duration_s
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.positions import Place
 from logctl.admin.cluster.routing import Cluster
-from logctl.admin.moves.reassignments import under_way
-from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
-from logctl.admin.topics.logdirs import describe_log_dirs, leader_sizes
+from logctl.admin.moves.estimate import CopyHistory, TimeLeft
+from logctl.admin.moves.facts import reported_log_dirs
+from logctl.admin.moves.reassignments import RunningReassignment, by_topic, under_way
+from logctl.admin.moves.throttles import replication_throttles
+from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.errors import LogctlError
-
-_LOOKS_KEPT: Final = 15
-_RATE_AFTER_S: Final = 0.5
 
 
 class RunningMove(NamedTuple):
-    """A partition that is being moved. `total_bytes`: what all added replicas will have together, `copied_bytes`: what
-    they have; None where a broker did not report it. `bytes_per_s` and `left_s` are None at the first look."""
+    """A partition that is being moved. `rest`: the move with the bytes that each new replica still lacks.
+    `total_bytes`: what all added replicas will have together, `copied_bytes`: what they have; None where a broker did
+    not report it. `stuck`: why it cannot end."""
 
-    place: Place
-    adding: tuple[int, ...]
-    removing: tuple[int, ...]
+    rest: ReplicaMove
     copied_bytes: int | None = None
     total_bytes: int | None = None
     bytes_per_s: float | None = None
-    left_s: float | None = None
+    left: TimeLeft | None = None
     throttle_bytes_per_s: int | None = None
+    stuck: str = ""
 
 
 class RunningMoves(NamedTuple):
-    """Running reassignments by topic and partition, and why something is not known, by what it is about."""
+    """The bytes include partitions that have arrived since the first look."""
 
-    moves: list[RunningMove]
-    failures: Mapping[str, LogctlError]
+    moves: Sequence[RunningMove] = ()
+    copied_bytes: int = 0
+    total_bytes: int = 0
+    bytes_per_s: float | None = None
+    left: TimeLeft | None = None
+    throttle_bytes_per_s: int | None = None
+    stuck: str = ""
+
+    def left_with(self, later_bytes: int, later_busiest_bytes: int) -> TimeLeft | None:
+        """Including waves that have not begun: at the throttle, or at the present rate if that is slower."""
+        if self.left is None or not later_bytes:
+            return self.left
+        paces = (later_bytes, self.bytes_per_s), (later_busiest_bytes, self.throttle_bytes_per_s)
+        seconds = [size / rate for size, rate in paces if rate]
+        return self.left.plus(max(seconds)) if seconds else None
 
 
 class MoveMonitor:
-    """Remembers how far each reassignment was. `clock`: seconds that only run forward."""
+    """Remembers how far each reassignment was."""
 
-    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
-        self._clock = clock
-        self._copied: dict[Place, deque[tuple[float, int]]] = {}
+    def __init__(self) -> None:
+        self._each: dict[Place, CopyHistory] = defaultdict(CopyHistory)
+        self._all = CopyHistory()
+        self._sizes: dict[Place, tuple[int, int]] = {}
+        """Copied and total bytes, as last seen."""
 
-    def look(self, cluster: Cluster, deadline: Deadline) -> RunningMoves:
-        """Every partition that is being moved. Raises NotOffered where the cluster does not report them."""
-        moving = dict(sorted(under_way(cluster, None, deadline).items()))
-        self._copied = {place: looks for place, looks in self._copied.items() if place in moving}
+    def look(self, cluster: Cluster, deadline: Deadline, places: Iterable[Place] | None = None) -> RunningMoves:
+        """These partitions, or all, as far as they are being moved. Raises NotOffered where that is not reported."""
+        moving = dict(sorted(under_way(cluster, places, deadline).items()))
+        for place in self._each.keys() - moving.keys():
+            del self._each[place]
+            self._sizes[place] = (self._sizes[place][1],) * 2
         if not moving:
-            return RunningMoves([], {})
-        cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in moving))
-        failures: dict[str, LogctlError] = {}
-        adding = {place: added for place, (added, _) in moving.items()}
-        sizes, copied = _sizes(cluster, adding, failures, deadline)
-        throttles = _throttles(cluster, moving, failures, deadline)
-        found = []
-        for place, (added, removed) in moving.items():
-            one = RunningMove(place, tuple(sorted(added)), tuple(sorted(removed)))
-            if place in sizes and all((place, broker) in copied for broker in added):
-                total = sizes[place] * len(added)
-                done = sum(min(copied[place, broker], sizes[place]) for broker in added)
-                one = self._measured(one, done, total)
-            throttle = throttles.slowest if place[0] in throttles.topics else None
-            found.append(one._replace(throttle_bytes_per_s=throttle))
-        return RunningMoves(found, failures)
+            return self._together([])
+        topics = by_topic(moving)
+        cluster.refresh(deadline, topics)
+        seen = _SeenReplicas(cluster, reported_log_dirs(cluster, deadline, topics))
+        throttles, known = _throttles(cluster, topics, deadline), len(self._each)
+        moves = [self._measured(place, one, seen, throttles.get(place[0])) for place, one in moving.items()]
+        if len(self._each) > known:
+            self._all = CopyHistory()  # another wave is no growth of logs
+        return self._together(moves)
 
-    def _measured(self, one: RunningMove, done: int, total: int) -> RunningMove:
-        now_s = self._clock()
-        looks = self._copied.setdefault(one.place, deque(maxlen=_LOOKS_KEPT))
-        looks.append((now_s, done))
-        began_s, first = looks[0]
-        one = one._replace(copied_bytes=done, total_bytes=total)
-        if now_s - began_s < _RATE_AFTER_S:
-            return one
-        rate = max(0.0, (done - first) / (now_s - began_s))
-        return one._replace(bytes_per_s=rate, left_s=(total - done) / rate if rate else None)
+    def _measured(
+        self, place: Place, one: RunningReassignment, seen: _SeenReplicas, throttle: int | None
+    ) -> RunningMove:
+        before, after = (tuple(sorted(one.replicas - others)) for others in (one.adding, one.removing))
+        rest = ReplicaMove(place, before, after, seen.leader(place))
+        size = seen.size(place, rest.leader)
+        if size is None or not one.adding or not one.adding <= seen.reporting:
+            return RunningMove(rest, throttle_bytes_per_s=throttle, stuck=seen.obstacle(rest))
+        copies = [min(seen.size(place, broker) or 0, size) for broker in one.adding]
+        self._sizes[place] = copied, total = sum(copies), size * len(copies)
+        history = self._each[place]
+        history.add(seen.at_s, copied, total)
+        rest = rest._replace(size_bytes=size - min(copies), bytes_per_s=round(history.growth / len(copies)))
+        stuck = seen.obstacle(rest)
+        return RunningMove(rest, copied, total, history.rate, None if stuck else history.time_left(), throttle, stuck)
+
+    def _together(self, moves: list[RunningMove]) -> RunningMoves:
+        """Partitions take turns under a throttle, so only all together can be stuck for lack of progress."""
+        copied, total = (sum(sizes[field] for sizes in self._sizes.values()) for field in (0, 1))
+        if not moves:
+            return RunningMoves((), copied, total)
+        is_measured = any(one.total_bytes is not None for one in moves)
+        if is_measured:
+            self._all.add(time.monotonic(), copied, total)
+        throttled = [one for one in moves if one.throttle_bytes_per_s]
+        throttle = min((one.throttle_bytes_per_s or 0 for one in throttled), default=None)
+        stuck = "; ".join(dict.fromkeys(one.stuck for one in moves if one.stuck)) or self._all.stuck
+        by_throttle_s = duration_s([one.rest for one in throttled], throttle) if throttle else None
+        left = self._all.time_left(by_throttle_s) if is_measured and not stuck else None
+        return RunningMoves(moves, copied, total, self._all.rate, left, throttle, stuck)
 
 
-def _sizes(
-    cluster: Cluster, adding: Mapping[Place, frozenset[int]], failures: dict[str, LogctlError], deadline: Deadline
-) -> tuple[dict[Place, int], dict[tuple[Place, int], int]]:
-    """The size of each partition at its leader, and at each broker that is to have it."""
-    brokers = sorted({broker for added in adding.values() for broker in added} & cluster.brokers.keys())
-    if not brokers:
-        return {}, {}
-    by_topic: dict[str, list[int]] = {}
-    for topic, number in adding:
-        by_topic.setdefault(topic, []).append(number)
+class _SeenReplicas:
+    """What brokers have reported at one look."""
+
+    def __init__(self, cluster: Cluster, log_dirs: Sequence[BrokerLogDir]) -> None:
+        self.at_s = time.monotonic()
+        self.reporting = {one.broker for one in log_dirs}
+        self._cluster = cluster
+        self._with_failed_dir = {one.broker for one in log_dirs if one.failure is not None}
+        self._replicas = {
+            ((replica.topic, replica.partition), one.broker): (replica.size_bytes, one.usable_bytes)
+            for one in log_dirs
+            for replica in one.replicas
+            if not replica.is_future
+        }
+
+    def leader(self, place: Place) -> int:
+        return self._cluster.leaders.get(place, (-1,))[0]
+
+    def size(self, place: Place, broker: int) -> int | None:
+        return self._replicas.get((place, broker), (None,))[0]
+
+    def obstacle(self, rest: ReplicaMove) -> str:
+        if rest.leader < 0:
+            return "there is no leader to copy from"
+        for broker in rest.adding:
+            size, usable_bytes = self._replicas.get((rest.place, broker), (None, None))
+            if broker not in self._cluster.brokers:
+                return f"broker {broker} is down"
+            if self.reporting and broker not in self.reporting:
+                return f"broker {broker} does not answer"
+            if size is None and broker in self._with_failed_dir:
+                return f"a log directory of broker {broker} has failed"
+            if usable_bytes is not None and usable_bytes < rest.size_bytes:
+                return f"the disk of broker {broker} has no room for the rest"
+        return ""
+
+
+def _throttles(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> Mapping[str, int | None]:
+    """The lowest rate for each throttled topic, as far as it is reported."""
     try:
-        sizes = leader_sizes(cluster, adding, deadline)
-        found = describe_log_dirs(cluster, deadline, brokers, by_topic)
-    except LogctlError as error:
-        failures["sizes"] = error
-        return {}, {}
-    failures.update(found.failures)
-    silent = found.silent()
-    copied = {(place, broker): 0 for place, added in adding.items() for broker in added if broker not in silent}
-    for log_dir, replica in found.replicas():
-        place = replica.topic, replica.partition
-        if (place, log_dir.broker) in copied:
-            copied[place, log_dir.broker] = replica.size_bytes
-    return sizes, copied
-
-
-def _throttles(
-    cluster: Cluster, moving: Mapping[Place, object], failures: dict[str, LogctlError], deadline: Deadline
-) -> Throttles:
-    try:
-        return replication_throttles(cluster, dict.fromkeys(topic for topic, _ in moving), deadline)
-    except LogctlError as error:
-        failures["throttles"] = error
-        return NO_THROTTLES
+        found = replication_throttles(cluster, topics, deadline.at_most(deadline.timeout_s / 3))
+    except LogctlError:
+        return {}
+    return dict.fromkeys(found.topics, found.slowest)

@@ -1,12 +1,14 @@
-"""Running reassignments as front ends list them."""
+"""Running reassignments, their runs in the journal and throttles as front ends list them."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, TypedDict
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
 from logctl.admin.listings.cells import joined
-from logctl.admin.listings.columns import USEFUL, Column, duration, plain, rate, size
-from logctl.admin.listings.listing import Listing, OfCluster
+from logctl.admin.listings.columns import DETAIL, USEFUL, Column, count, duration, plain, rate, size
+from logctl.admin.listings.listing import Listing, Nested, OfCluster
+from logctl.admin.listings.text import neutral
 
 if TYPE_CHECKING:
     from logctl.admin.moves.monitor import RunningMove
@@ -23,6 +25,7 @@ class ListedMove(TypedDict):
     bytes_per_second: Annotated[float | None, "null at the first look: it is measured with --watch"]
     left_ms: Annotated[int | None, "time left at this rate; null while it is not known"]
     throttle_bytes_per_second: Annotated[int | None, "the lowest limit on brokers; null: not throttled"]
+    stuck: Annotated[str | None, "why it cannot end as things are"]
 
 
 LISTED = Listing(
@@ -37,22 +40,98 @@ LISTED = Listing(
         rate("RATE", "bytes_per_second"),
         duration("LEFT", "left_ms"),
         rate("THROTTLE", "throttle_bytes_per_second", spare=USEFUL),
+        plain("STUCK", "stuck", prose=True),
     ),
     also=OfCluster,
 )
 
 
 def listed(one: RunningMove) -> ListedMove:
-    topic, number = one.place
+    topic, number = one.rest.place
     return {
         "name": f"{topic}:{number}",
         "topic": topic,
         "partition": number,
-        "adding": list(one.adding),
-        "removing": list(one.removing),
+        "adding": one.rest.adding,
+        "removing": one.rest.removing,
         "copied_bytes": one.copied_bytes,
         "total_bytes": one.total_bytes,
         "bytes_per_second": one.bytes_per_s,
-        "left_ms": None if one.left_s is None else round(one.left_s * 1000),
+        "left_ms": None if one.left is None else round(one.left.likely_s * 1000),
         "throttle_bytes_per_second": one.throttle_bytes_per_s,
+        "stuck": one.stuck or None,
     }
+
+
+class ListedProgress(TypedDict):
+    name: Annotated[str, "the file or the plan of the journal; 'cluster' for whatever is moving"]
+    state: Annotated[str, "done, moving, stuck, unfinished (partitions wait and none moves) or differs"]
+    partitions: int
+    arrived: int
+    waiting: Annotated[list[str], "partitions of later waves"]
+    differing: Annotated[list[str], "partitions that are neither where they were nor where they shall be"]
+    copied_bytes: int
+    total_bytes: Annotated[int, "grows with what is written meanwhile"]
+    bytes_per_second: float | None
+    left_ms: Annotated[int | None, "null while it is not known, and when stuck"]
+    left_least_ms: int | None
+    left_most_ms: int | None
+    throttle_bytes_per_second: int | None
+    stuck: Annotated[str | None, "the reason"]
+    throttled_topics: Annotated[list[str], "those of its topics that name throttled replicas although nothing moves"]
+    moves: list[ListedMove]
+
+
+def _progress(item: Mapping[str, Any]) -> str:
+    from logctl.admin.moves.status import status_lines
+
+    return "".join(f"{neutral(line)}\n" for line in status_lines(item))
+
+
+PROGRESS = Listing(
+    "reassignments", ListedProgress, LISTED.columns, Nested("moves", "REASSIGNMENT", _progress), OfCluster
+)
+
+
+class ListedReassignmentRun(TypedDict):
+    name: Annotated[str, "the id in the journal"]
+    at: Annotated[str, "when it was planned, in UTC"]
+    state: Annotated[str, "as in `logctl audit list`"]
+    partitions: int
+    title: str
+
+
+RUNS = Listing(
+    "runs",
+    ListedReassignmentRun,
+    (
+        plain("ID", "name"),
+        plain("AT", "at", spare=DETAIL),
+        plain("STATE", "state"),
+        count("PARTITIONS", "partitions"),
+        plain("GOAL", "title", prose=True),
+    ),
+    also=OfCluster,
+)
+
+
+class ListedThrottle(TypedDict):
+    name: Annotated[str, "the broker or topic"]
+    setting: str
+    value: str
+    plan_id: Annotated[str | None, "the plan of the journal that has set it; null: another client has"]
+    left_over: Annotated[bool, "that plan's moves have ended"]
+
+
+THROTTLES = Listing(
+    "throttles",
+    ListedThrottle,
+    (
+        plain("ON", "name"),
+        plain("SETTING", "setting"),
+        plain("VALUE", "value"),
+        plain("PLAN", "plan_id"),
+        plain("LEFT-OVER", "left_over"),
+    ),
+    also=OfCluster,
+)

@@ -1,155 +1,201 @@
-"""Moving replicas slowly: a limit for the bytes that a move may take from its brokers, and some partitions at a time.
+"""Throttles that belong to a plan: set for its moves, and put back as they were.
 
-    throttles.set       rates on the brokers that take part, and the replicas they hold for, named on their topics
-    replicas.move ...   one step for each lot of partitions
-    throttles.restore   everything as it was
+Theory of operation
+-------------------
+    throttles.set       the rate, on the brokers that take part
+    replicas.move ...   each wave names its replicas on their topics, and takes these names out again
+    throttles.restore   rates and names as they were before
 
-The throttles are a resource of the plan that ends as it began. So the last step belongs to what is left when a plan was
-interrupted, and verification finds a throttle that has stayed.
+The steps carry a `ThrottleClaim` with the settings of before, so the journal has these before anything is set, and any
+later run can put them back (`leftovers.py`). Names that others add meanwhile for other partitions stay.
+
+Throttles end as they began and vary in between, so the plan has no state of them: the last step verifies itself.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypeVar
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.operation import Change, Risk, Step, Undo
+from logctl.admin.balance.waves import Wave
+from logctl.admin.changes.executor import Outcomes
+from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource
-from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.deadline import Backoff, Deadline
+from logctl.admin.cluster.positions import Place
 from logctl.admin.cluster.routing import Cluster
-from logctl.admin.configs.amounts import is_small_rate, size_bytes, small_rate_warning
 from logctl.admin.configs.changes import change_settings
 from logctl.admin.configs.configs import Entity
-from logctl.admin.moves.reassignments import TargetReplicas
-from logctl.admin.moves.throttles import RATES, REPLICAS, replication_throttles
-from logctl.errors import LogctlError, UsageError
+from logctl.admin.listings.units import rate_text
+from logctl.admin.moves.facts import reported_log_dirs
+from logctl.admin.moves.held import listed
+from logctl.admin.moves.reassignments import by_topic, under_way
+from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
+from logctl.errors import DeadlineExceeded, OperationFailed, StalePlan
 
-THROTTLES: Final = Resource("throttles", "rates")
-Moving = TypeVar("Moving")
-
-
-class MoveLimits(NamedTuple):
-    """`bytes_per_s`: what each broker may send, and take, for the move; `at_once`: how many partitions move at the same
-    time. None: no limit."""
-
-    bytes_per_s: int | None = None
-    at_once: int | None = None
-
-    def check(self) -> None:
-        """Raises UsageError."""
-        if self.bytes_per_s is not None and self.bytes_per_s <= 0:
-            raise UsageError("the throttle must be more than 0", "write it as 50MiB")
-        if self.at_once is not None and self.at_once <= 0:
-            raise UsageError("at least one partition has to move at a time")
-
-    def lots(self, moving: Sequence[Moving]) -> Iterator[Sequence[Moving]]:
-        """What moves together."""
-        size = self.at_once or max(1, len(moving))
-        return (moving[start : start + size] for start in range(0, len(moving), size))
-
-    def warnings(self) -> tuple[str, ...]:
-        rate = self.bytes_per_s
-        return (small_rate_warning("--throttle", rate, "the move"),) if rate is not None and is_small_rate(rate) else ()
+SET_THROTTLES: Final = "throttles.set"
+_OWN: Final = "rates"
+Edits = Mapping[Entity, Mapping[str, Any]]
 
 
-def pace_of(throttle: str | None, batch: int | None) -> MoveLimits:
-    """'50MiB' a second, and so many partitions at a time. Raises UsageError."""
-    rate = None if throttle is None else size_bytes(throttle.removesuffix("/s"))
-    if throttle is not None and rate is None:
-        raise UsageError(f"--throttle {throttle}: this is not a rate", "write it as 50MiB, in bytes a second")
-    return MoveLimits(None if rate is None else int(rate), batch)
+class ThrottleClaim(NamedTuple):
+    """What a plan throttles, in plain values. `rates` by broker and `lists` by topic: the settings of before.
+    `plan_id`: of the plan that has set them, where another one puts them back."""
 
-
-class Copied(NamedTuple):
-    """A partition that moves: the brokers that have it, and those that it is copied to."""
-
-    target: TargetReplicas
-    sources: tuple[int, ...]
+    bytes_per_s: int
+    partitions: Mapping[str, Sequence[int]]
+    rates: Mapping[str, Mapping[str, str | None]]
+    lists: Mapping[str, Mapping[str, str | None]]
+    adapts: bool = False
+    plan_id: str = ""
 
     @property
-    def added(self) -> tuple[int, ...]:
-        return tuple(broker for broker in self.target.replicas if broker not in self.sources)
+    def resource(self) -> Resource:
+        return Resource("throttles", self.plan_id or _OWN)
+
+    @property
+    def places(self) -> list[Place]:
+        return [(topic, number) for topic, numbers in self.partitions.items() for number in numbers]
+
+    def settings(self, cluster: Cluster, deadline: Deadline) -> ThrottleSettings:
+        cluster.refresh(deadline)
+        return throttle_settings(cluster, map(int, self.rates), self.lists, deadline)
+
+    def restored(self, now: ThrottleSettings) -> ThrottleSettings:
+        """The settings without this claim."""
+        found = {entity: dict(values) for entity, values in now.items()}
+        for (kind, name), values in found.items():
+            if kind == "broker":
+                values |= self.rates.get(name, {})
+            else:
+                for setting, before in self.lists.get(name, {}).items():
+                    values[setting] = _without(values[setting], self.partitions[name], before)
+        return found
+
+    def is_needed(self, cluster: Cluster, deadline: Deadline) -> bool:
+        """Whether one of its partitions is moving."""
+        if not any(LOG_DIR_RATE in rates for rates in self.rates.values()):
+            return bool(under_way(cluster, self.places, deadline))
+        log_dirs = reported_log_dirs(cluster, deadline, self.partitions)
+        return any(replica.is_future for one in log_dirs for replica in one.replicas)
 
 
-def throttled(
-    steps: Iterable[Step], moving: Iterable[Copied], bytes_per_s: int, before: Any, leaves: int | None = None
-) -> tuple[Change, list[Step]]:
-    """The steps between setting the throttles and putting them back. `before`: the state of THROTTLES; `leaves`: a
-    broker that will be gone when it is looked at again."""
-    held_back = {"partitions": [[*one.target.place, list(one.sources), list(one.added)] for one in moving]}
-    now = {**held_back, "bytes_per_s": bytes_per_s}
-    then = {**held_back, "rates": before["rates"]}
-    set_sentence = f"limit what the move may take from each broker to {bytes_per_s:,} bytes/s"
-    set_back = "put the throttles of replication back to what they were"
-    about = (THROTTLES,)
-    limit = Step("throttles.set", set_sentence, now, Risk.SAFE, about, Undo("throttles.restore", set_back, then))
-    lift = Step("throttles.restore", set_back, then, Risk.SAFE, about, Undo("throttles.set", set_sentence, now))
-    stays = {"rates": {broker: rates for broker, rates in before["rates"].items() if broker != str(leaves)}}
-    return Change(THROTTLES, stays, stays), [limit, *steps, lift]
+def _entries(text: str | None) -> list[str]:
+    return [entry.strip() for entry in (text or "").split(",") if entry.strip()]
 
 
-# -- looking and doing -------------------------------------------------------------------------------------------------
+def _without(text: str | None, partitions: Iterable[int], before: str | None) -> str | None:
+    """A list of partition:broker without what was added for these partitions."""
+    own, earlier = set(map(str, partitions)), set(_entries(before))
+    kept = [entry for entry in _entries(text) if entry in earlier or entry.partition(":")[0] not in own]
+    return before if set(kept) == earlier else ",".join(kept) or None
+
+
+def claim_of(
+    before: ThrottleSettings, places: Iterable[Place], brokers: Iterable[int], bytes_per_s: int, rates: Sequence[str]
+) -> ThrottleClaim:
+    """`rates`: the settings that are set. Raises OperationFailed where those of before are not known."""
+
+    def of(kind: str, name: str, settings: Sequence[str]) -> dict[str, str | None]:
+        if Entity(kind, name) not in before:
+            raise OperationFailed(f"the throttles of {kind} {name} cannot be read", "move without: --throttle none")
+        return {setting: before[Entity(kind, name)][setting] for setting in settings}
+
+    partitions = by_topic(places)
+    lists = {topic: of("topic", topic, REPLICAS) for topic in partitions if LOG_DIR_RATE not in rates}
+    return ThrottleClaim(bytes_per_s, partitions, {str(one): of("broker", str(one), rates) for one in brokers}, lists)
+
+
+def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool) -> Plan:
+    """The plan between setting the throttles and putting them back. `replaces`: another plan's rates are in force."""
+    rate = f"{rate_text(claim.bytes_per_s)}{' at first' if claim.adapts else ''}"
+    sentence = f"throttle the move to {rate} on brokers {listed(claim.rates)}"
+    limit = Undo(SET_THROTTLES, sentence, {"claim": claim._asdict(), "replaces": replaces})
+    lift = Undo(RESTORE_THROTTLES, "put the throttles back to what they were", {"claim": claim._asdict()})
+    steps = Step(*limit, (claim.resource,), lift), *plan.steps, Step(*lift, (claim.resource,), limit)
+    return plan._replace(changes=(*plan.changes, Change(claim.resource, {}, {})), steps=steps)
 
 
 def observe_throttles(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    """The rates of each broker: {"rates": {"1": {"leader.replication.throttled.rate": "9"}}}; None where unset."""
-    cluster.refresh(deadline)
-    found = replication_throttles(cluster, (), deadline).brokers
-    rates = {str(one): {name: _text(found.get(one, {}).get(name)) for name in RATES} for one in sorted(cluster.brokers)}
-    return ObservedStates({name: {"rates": rates} for name in names}, {})
+    return ObservedStates({name: {} for name in names}, {})
 
 
-def _text(rate: int | None) -> str | None:
-    return None if rate is None else str(rate)
+def apply_edits(cluster: Cluster, edits: Edits, deadline: Deadline, dry: bool = False) -> None:
+    """Raises the first refusal."""
+    each = [{**entity._asdict(), "changes": changes} for entity, changes in edits.items() if changes]
+    for error in filter(None, change_settings(cluster, {"each": each}, deadline, dry).values() if each else ()):
+        raise error
 
 
-def set_throttles(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
-    """The action that limits the brokers which take part in a move."""
-    rate = str(int(arguments["bytes_per_s"]))
-    brokers = {broker for _, _, sources, added in arguments["partitions"] for broker in (*sources, *added)}
-    rates = {str(broker): dict.fromkeys(RATES, rate) for broker in sorted(brokers)}
-    return _change(cluster, arguments, "append", rates, deadline, dry)
+def set_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    """Refuses rates that have changed since the plan was made: the last step would overwrite them with older ones."""
+    claim = ThrottleClaim(**arguments["claim"])
+    rate, edits = str(claim.bytes_per_s), {}
+    for entity, now in claim.settings(cluster, deadline).items():
+        before = claim.rates[entity.name] if entity.kind == "broker" else {}
+        if not arguments["replaces"] and any(now[name] not in (text, rate) for name, text in before.items()):
+            raise StalePlan(f"the throttle of {entity} has changed since this was planned", "plan it again")
+        edits[entity] = dict.fromkeys(before, rate)
+    apply_edits(cluster, edits, deadline, dry)
+    return {claim.resource: None}
 
 
-def restore_throttles(
-    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
-) -> dict[Resource, LogctlError | None]:
-    """The action that puts back what `set_throttles` has changed."""
-    brokers = {str(broker) for _, _, sources, added in arguments["partitions"] for broker in (*sources, *added)}
-    rates = {
-        broker: {name: arguments["rates"].get(broker, {}).get(name) for name in RATES}
-        for broker in sorted(brokers & {str(one) for one in cluster.refresh(deadline).brokers})
-    }
-    return _change(cluster, arguments, "subtract", rates, deadline, dry)
+def restore_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    claim, backoff = ThrottleClaim(**arguments["claim"]), Backoff()
+    if dry:
+        return {}
+    if claim.is_needed(cluster, deadline):
+        raise DeadlineExceeded("the throttles stay while partitions are moving", "see `logctl reassign status`")
+    # Everything is written, also what seems right: a broker may not show the last change yet.
+    apply_edits(cluster, claim.restored(claim.settings(cluster, deadline)), deadline)
+    while claim.restored(now := claim.settings(cluster, deadline)) != now:
+        backoff.pause(deadline)
+        if deadline.expired:
+            raise DeadlineExceeded("the throttles are still shown", "see `logctl reassign throttle show`")
+    if down := [broker for broker in claim.rates if Entity("broker", broker) not in now]:
+        hint = "when they are back: `logctl reassign throttle clear`"
+        raise OperationFailed(f"brokers that are down keep their throttle: {listed(down)}", hint)
+    return {claim.resource: None}
 
 
-def _change(
-    cluster: Cluster,
-    arguments: Mapping[str, Any],
-    edit: str,
-    rates: Mapping[str, Mapping[str, str | None]],
-    deadline: Deadline,
-    dry: bool,
-) -> dict[Resource, LogctlError | None]:
-    each = [
-        *({**Entity("topic", topic)._asdict(), "changes": changes} for topic, changes in _named(arguments, edit)),
-        *({**Entity("broker", broker)._asdict(), "changes": dict(changes)} for broker, changes in rates.items()),
-    ]
-    outcomes = change_settings(cluster, {"each": each}, deadline, dry)
-    return {THROTTLES: next((error for error in outcomes.values() if error is not None), None)}
+class WaveThrottle:
+    """Names the replicas of one wave as throttled. `arguments`: `bytes_per_s` and `rates` of the claim."""
 
+    def __init__(self, cluster: Cluster, wave: Wave, arguments: Mapping[str, Any]) -> None:
+        self._cluster = cluster
+        self._copying = [move for move in wave if move.adding]
+        self._rates_before = arguments["rates"]
+        self.brokers = [int(broker) for broker in self._rates_before]
+        self.bytes_per_s = int(arguments["bytes_per_s"])
+        self._added: dict[Entity, dict[str, list[str]]] = {}
 
-def _named(arguments: Mapping[str, Any], edit: str) -> Iterator[tuple[str, dict[str, Any]]]:
-    """For each topic the replicas that are held back, as partition:broker: those that send, and those that take."""
-    by_topic: dict[str, tuple[list[str], list[str]]] = {}
-    for topic, number, sources, added in arguments["partitions"]:
-        sending, taking = by_topic.setdefault(str(topic), ([], []))
-        sending += [f"{number}:{broker}" for broker in sources]
-        taking += [f"{number}:{broker}" for broker in added]
-    for topic, both in by_topic.items():
-        yield topic, {name: {edit: entries} for name, entries in zip(REPLICAS, both, strict=True) if entries}
+    def begin(self, deadline: Deadline) -> None:
+        """A rate that was changed during an earlier wave holds on; one that another run has put back is set again."""
+        now = throttle_settings(self._cluster, self.brokers, by_topic(one.place for one in self._copying), deadline)
+        rates = {name: values[RATES[0]] for (kind, name), values in now.items() if kind == "broker"}
+        changed = {int(rate) for broker, rate in rates.items() if rate and rate != self._rates_before[broker][RATES[0]]}
+        self.set_rate(min(changed - {self.bytes_per_s}, default=self.bytes_per_s), deadline)
+        for move in self._copying:
+            topic = Entity("topic", move.place[0])
+            for setting, brokers in zip(REPLICAS, (move.before, move.adding), strict=True):
+                there = _entries(now.get(topic, {}).get(setting))
+                for entry in (f"{move.place[1]}:{broker}" for broker in brokers):
+                    if "*" not in there and entry not in there:
+                        self._added.setdefault(topic, {}).setdefault(setting, []).append(entry)
+        self._edit_lists("append", deadline)
+
+    def set_rate(self, bytes_per_s: int, deadline: Deadline) -> None:
+        running = [Entity("broker", str(broker)) for broker in self.brokers if broker in self._cluster.brokers]
+        apply_edits(self._cluster, dict.fromkeys(running, dict.fromkeys(RATES, str(bytes_per_s))), deadline)
+        self.bytes_per_s = bytes_per_s
+
+    def end(self, deadline: Deadline) -> None:
+        """Or new records of these partitions would count against the throttle of later waves."""
+        self._edit_lists("subtract", deadline)
+
+    def _edit_lists(self, edit: str, deadline: Deadline) -> None:
+        edits = {topic: {name: {edit: new} for name, new in lists.items()} for topic, lists in self._added.items()}
+        apply_edits(self._cluster, edits, deadline)
 
 
 ACTIONS: Final = {"set": set_throttles, "restore": restore_throttles}

@@ -1,15 +1,19 @@
-"""Removing replication throttles that a reassignment has left: rates on brokers, and the replicas named on topics."""
+"""Changing and removing replication throttles: rates on brokers, and the replicas named on topics."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.admin.changes.operation import Operation, Plan
+from logctl.admin.changes.operation import Operation, Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.configs.configs import ALL_BROKERS, Entity
-from logctl.admin.moves.throttles import RATES, REPLICAS, replication_throttles
+from logctl.admin.listings.units import rate_text
+from logctl.admin.moves.leftovers import CLAIMS, claims_in, open_claims, restoration
+from logctl.admin.moves.reassignments import under_way
+from logctl.admin.moves.throttles import replication_throttles, throttle_settings
 from logctl.admin.topics.changes import CombinedOperation
+from logctl.errors import OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -27,18 +31,13 @@ class RemoveThrottles(NamedTuple):
         """The changes of settings on brokers and topics that have a throttle."""
         metadata = session.cluster.refresh(session.deadline, None)
         topics = [topic.name for topic in metadata.topics if topic.name]
-        found = replication_throttles(session.cluster, topics, session.deadline)
+        found = replication_throttles(session.cluster, (), session.deadline)
         changes: list[ChangeSettings] = []
         if found.every_broker:
             changes.append(ChangeSettings(ALL_BROKERS, dict.fromkeys(found.every_broker)))
-        for broker, rates in found.brokers.items():
-            changes.append(
-                ChangeSettings(Entity("broker", str(broker)), dict.fromkeys(one for one in RATES if one in rates))
-            )
-        for topic, settings in found.topics.items():
-            changes.append(
-                ChangeSettings(Entity("topic", topic), dict.fromkeys(one for one in REPLICAS if one in settings))
-            )
+        for entity, values in throttle_settings(session.cluster, metadata.brokers, topics, session.deadline).items():
+            if present := [name for name, text in values.items() if text is not None]:
+                changes.append(ChangeSettings(entity, dict.fromkeys(present)))
         return CombinedOperation(_TITLE, tuple(changes)) if changes else NothingThrottled()
 
 
@@ -53,3 +52,44 @@ class NothingThrottled(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         return Plan(_TITLE, notes=("no throttle of replication is set",), cluster_id=snapshot.cluster_id)
+
+
+class RemoveLeftovers(NamedTuple):
+    """Put back what plans of the journal have set, where their moves have ended."""
+
+    def check(self) -> None:
+        """There is nothing to be wrong."""
+
+    def wants(self) -> Wants:
+        return Wants(looks=(CLAIMS,))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        claims = claims_in(snapshot)
+        plan = joined_plans(_TITLE, [restoration(one for one in claims if one.is_left_over)], snapshot.cluster_id)
+        in_use = [f"plan {one.claim.plan_id} still needs its throttles" for one in claims if not one.is_left_over]
+        notes = () if plan.steps else ("no plan of the journal has left a throttle (--all removes those of others)",)
+        return plan._replace(notes=notes, warnings=tuple(in_use))
+
+
+class ChangeThrottleRate(NamedTuple):
+    """Another rate for the throttles of the journal's plans; without such, for those of running reassignments."""
+
+    bytes_per_s: int
+
+    def check(self) -> None:
+        """The rate was parsed."""
+
+    def resolve(self, session: Session) -> Operation:
+        cluster, deadline = session.cluster, session.deadline
+        cluster.refresh(deadline)
+        claims = [one.claim for one in open_claims(cluster, deadline) if not one.is_left_over]
+        settings = {broker: tuple(rates) for claim in claims for broker, rates in claim.rates.items()}
+        if not settings:
+            moving = {broker for one in under_way(cluster, None, deadline).values() for broker in one.replicas}
+            found = replication_throttles(cluster, (), deadline).brokers
+            settings = {str(broker): tuple(rates) for broker, rates in found.items() if broker in moving}
+        if not settings:
+            raise OperationFailed("no throttled move is running", "see `logctl reassign execute --help`")
+        rate = str(self.bytes_per_s)
+        changes = (ChangeSettings(Entity("broker", one), dict.fromkeys(names, rate)) for one, names in settings.items())
+        return CombinedOperation(f"throttle the move to {rate_text(self.bytes_per_s)}", tuple(changes))

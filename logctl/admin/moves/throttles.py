@@ -16,6 +16,7 @@ from logctl.admin.configs.configs import Entity, describe_each
 
 RATES: Final = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
 REPLICAS: Final = ("leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+LOG_DIR_RATE: Final = "replica.alter.log.dirs.io.max.bytes.per.second"
 _EVERY_BROKER: Final = "all brokers"
 
 
@@ -56,3 +57,21 @@ def replication_throttles(cluster: Cluster, topics: Iterable[str], deadline: Dea
         for entity, configs in named.answers.items()
     }
     return Throttles({topic: settings for topic, settings in throttled.items() if settings}, brokers, every_broker)
+
+
+ThrottleSettings = dict[Entity, dict[str, str | None]]
+"""Texts by name; None for what is not set on the broker or topic itself."""
+
+
+def throttle_settings(
+    cluster: Cluster, brokers: Iterable[int], topics: Iterable[str], deadline: Deadline
+) -> ThrottleSettings:
+    """Of those of the brokers and topics that are there and answer."""
+    running = [Entity("broker", str(broker)) for broker in sorted(cluster.brokers.keys() & brokers)]
+    found: ThrottleSettings = {}
+    for entities, names in ((running, (*RATES, LOG_DIR_RATE)), ([Entity("topic", one) for one in topics], REPLICAS)):
+        for entity, configs in describe_each(cluster, entities, deadline, names).answers.items():
+            # The strongest layer is nearer to the text that was set than the value, which is normalised.
+            texts = {one.name: one.layers[0].value if one.layers else one.value for one in configs if one.is_set}
+            found[entity] = dict.fromkeys(names) | texts
+    return found

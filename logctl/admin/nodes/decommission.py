@@ -24,15 +24,18 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl import local, local_cluster
-from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
+from logctl.admin.balance.waves import Wave
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants, observe
 from logctl.admin.cluster.capabilities import need
 from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.cluster.link import NotOffered
 from logctl.admin.cluster.routing import Cluster, refusal
-from logctl.admin.moves.held import HeldPartition, held_by, summary, targets
-from logctl.admin.moves.owned_throttles import THROTTLES, Copied, MoveLimits, throttled
-from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, held
+from logctl.admin.moves.goals import MoveGoal
+from logctl.admin.moves.held import held_by, summary
+from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.reassignments import MOVES
+from logctl.admin.moves.schedule import looks_for, schedule
 from logctl.admin.nodes.voters import (
     KRAFT_VERSION,
     QUORUM,
@@ -72,8 +75,8 @@ class Decommission(NamedTuple):
     def wants(self) -> Wants:
         mine = (_directory(self.here.log_dir),) if self.here else ()
         asks = (QUORUM, voter(self.node_id), KRAFT_VERSION)
-        rates = (THROTTLES,) if self.pace.bytes_per_s is not None else ()
-        return Wants(None, looks=(MOVES, _broker(self.node_id), *(() if self.only_drain else asks), *mine, *rates))
+        moves = looks_for(self.pace) if self.drain else (MOVES,)
+        return Wants(None, looks=(*moves, _broker(self.node_id), *(() if self.only_drain else asks), *mine))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         for failure in snapshot.failures.values():
@@ -86,7 +89,7 @@ class Decommission(NamedTuple):
             parts += [self._voteless(snapshot), *self._gone(snapshot)]
         changes = tuple(change for part in parts for change in part.changes)
         steps = tuple(step for part in parts for step in part.steps)
-        warnings = (*self.pace.warnings(), *(() if self.only_drain else self._warnings(snapshot)))
+        warnings = (*parts[0].warnings, *(() if self.only_drain else self._warnings(snapshot)))
         if not steps:
             return Plan(title, notes=(self._nothing(snapshot),), cluster_id=snapshot.cluster_id)
         looks = tuple(change.resource for change in changes)
@@ -116,22 +119,18 @@ class Decommission(NamedTuple):
     def _drained(self, snapshot: Snapshot) -> _Part:
         moving = snapshot.states.get(MOVES) or {}
         mine = held_by(self.node_id, snapshot, moving)
-        if not mine:
-            return _Part()
-        if not self.drain:
+        if mine and not self.drain:
             raise Declined(
                 f"node {self.node_id} holds {summary(mine)}", "add --drain to move them to the brokers that stay first"
             )
-        wanted = targets(self.node_id, snapshot, moving)
-        changes = tuple(map(_moved, mine, wanted))
-        pairs = list(zip(mine, wanted, strict=True))
-        steps = [_move(self.node_id, *map(list, zip(*lot, strict=True))) for lot in self.pace.lots(pairs)]
-        if self.pace.bytes_per_s is None:
-            return _Part(changes, tuple(steps))
-        copied = [Copied(target, one.settled) for one, target in pairs]
-        leaves = None if self.only_drain else self.node_id
-        kept, steps = throttled(steps, copied, self.pace.bytes_per_s, snapshot.states[THROTTLES], leaves)
-        return _Part((*changes, kept), tuple(steps))
+        targets = MoveGoal(drain=(self.node_id,)).targets(snapshot)[0] if mine else []
+        plan = schedule(targets, snapshot, self.pace).plan("", self._sentence)
+        return _Part(plan.changes, plan.steps, plan.warnings)
+
+    def _sentence(self, wave: Wave) -> str:
+        others = sorted({broker for move in wave for broker in move.after})
+        what = f"{counted(len(wave), 'replica')} of {counted(len({move.place[0] for move in wave}), 'topic')}"
+        return f"move {what} from node {self.node_id} to the others ({', '.join(map(str, others))})"
 
     def _voteless(self, snapshot: Snapshot) -> _Part:
         known = self._vote(snapshot)
@@ -209,6 +208,7 @@ class Decommission(NamedTuple):
 class _Part(NamedTuple):
     changes: tuple[Change, ...] = ()
     steps: tuple[Step, ...] = ()
+    warnings: tuple[str, ...] = ()
 
 
 def _broker(node_id: int) -> Resource:
@@ -217,24 +217,6 @@ def _broker(node_id: int) -> Resource:
 
 def _directory(log_dir: str) -> Resource:
     return Resource("node", log_dir)
-
-
-def _moved(one: HeldPartition, target: TargetReplicas) -> Change:
-    return Change(held(one.place), {"brokers": sorted(one.settled)}, {"brokers": sorted(target.replicas)})
-
-
-def _move(node: int, mine: list[HeldPartition], wanted: list[TargetReplicas]) -> Step:
-    back = [TargetReplicas(one.place, one.settled) for one in mine]
-    others = sorted({broker for target in wanted for broker in target.replicas} - {node})
-    what = f"{counted(len(wanted), 'replica')} of {counted(len({one.place[0] for one in wanted}), 'topic')}"
-    return Step(
-        "replicas.move",
-        f"move {what} from node {node} to the others ({', '.join(map(str, others))})",
-        arguments_of(wanted),
-        Risk.DISRUPTIVE,
-        tuple(held(one.place) for one in wanted),
-        Undo("replicas.move", f"move {what} back to node {node}", arguments_of(back), Risk.DISRUPTIVE),
-    )
 
 
 # -- looking -----------------------------------------------------------------------------------------------------------

@@ -7,16 +7,13 @@ leadership back. Then the first of them is elected. A partition without another 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Partition, Snapshot, Wants
 from logctl.admin.moves.held import HeldPartition, every_partition, refuse_unknown
-from logctl.admin.moves.move_partitions import MovePartitions
+from logctl.admin.moves.leader_transfer import reordered_and_elected
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
-from logctl.admin.topics.changes import merged
-from logctl.admin.topics.elections import Elect, ElectionType
 from logctl.admin.wording import counted
 
 
@@ -42,20 +39,7 @@ class DemoteNode(NamedTuple):
         if not moved:
             note = f"broker {self.node_id} leads no partition that another could lead"
             return Plan(title, (), (), (note,), warnings, snapshot.cluster_id)
-        reordered = [one for one in mine if one.place in moved and moved[one.place].replicas != one.target]
-        plans = []
-        if reordered:
-            plans.append(MovePartitions({}, listed=tuple(moved[one.place] for one in reordered)).plan(snapshot))
-        plans.append(self._elections(moved.values(), snapshot))
-        return Plan(
-            title,
-            tuple(change for plan in plans for change in plan.changes),
-            tuple(step for plan in plans for step in plan.steps),
-            (),
-            warnings,
-            snapshot.cluster_id,
-            merged([plan.wants for plan in plans if plan.steps]),
-        )
+        return reordered_and_elected(title, list(moved.values()), snapshot)._replace(warnings=warnings)
 
     def _is_first(self, one: HeldPartition) -> bool:
         return self.node_id in one.target and (one.partition.leader == self.node_id or one.target[0] == self.node_id)
@@ -67,15 +51,3 @@ class DemoteNode(NamedTuple):
         """The same brokers: those in sync first, this one last."""
         others = [broker for broker in one.target if broker != self.node_id]
         return (*sorted(others, key=lambda broker: broker not in one.partition.isr), self.node_id)
-
-    def _elections(self, moved: Iterable[TargetReplicas], snapshot: Snapshot) -> Plan:
-        """The election after the replicas have their new order."""
-        topics = dict(snapshot.topics)
-        places: dict[str, tuple[int, ...] | None] = {}
-        for (name, number), replicas in moved:
-            partitions = tuple(
-                one._replace(replicas=replicas) if one.number == number else one for one in topics[name].partitions
-            )
-            topics[name] = topics[name]._replace(partitions=partitions)
-            places[name] = (*(places.get(name) or ()), number)
-        return Elect(ElectionType.PREFERRED, places).plan(snapshot._replace(topics=topics))

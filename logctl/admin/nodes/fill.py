@@ -13,9 +13,10 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.moves.held import HeldPartition, every_partition, refuse_unknown
+from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.move_partitions import MovePartitions
-from logctl.admin.moves.owned_throttles import THROTTLES, MoveLimits
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
+from logctl.admin.moves.schedule import looks_for
 
 
 class FillNode(NamedTuple):
@@ -29,7 +30,7 @@ class FillNode(NamedTuple):
         self.pace.check()
 
     def wants(self) -> Wants:
-        return Wants(None, looks=(MOVES, THROTTLES) if self.pace.bytes_per_s is not None else (MOVES,))
+        return Wants(None, looks=looks_for(self.pace))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.node_id, snapshot)

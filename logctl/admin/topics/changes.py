@@ -44,6 +44,7 @@ class CombinedOperation(NamedTuple):
             tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
             snapshot.cluster_id,
             merged([plan.wants for plan in plans if plan.steps]),
+            tuple(line for plan in plans for line in plan.summary),
         )
 
 

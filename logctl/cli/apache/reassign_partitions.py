@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.cli.apache.delete_records import text_of
 from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import change, connected
+from logctl.cli.apache.session import carry_out, change, connected
 from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ def failed(error: LogctlError) -> int:
 
 
 def _targets(given: GivenOptions) -> tuple[TargetReplicas, ...]:
-    from logctl.admin.moves.move_partitions import read_targets
+    from logctl.admin.moves.reassignment_files import read_targets
 
     path = given.text("reassignment-json-file") or ""
     try:
@@ -196,16 +196,19 @@ def _execute(session: Session, given: GivenOptions) -> None:
             "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is "
             f"removed.\nThe inter-broker throttle limit was set to {throttle} B/s"
         )
-    _begin(session, given.text("reassignment-json-file") or "", throttle)
+    _begin(session, targets, throttle)
     print(f"Successfully started partition reassignments for {','.join(sorted(_dashed(one.place) for one in targets))}")
 
 
-def _begin(session: Session, path: str, throttle: int | None) -> None:
-    from logctl.admin.changes.registry import find
+def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | None) -> None:
+    """Apache's script has no gates, and one wave."""
     from logctl.admin.changes.runner import Answer, Origin, plan_change
+    from logctl.admin.moves.limits import GATES, pace_of
+    from logctl.admin.moves.move_partitions import MovePartitions
 
-    arguments = {"reassignment_json_file": path, "throttle": None if throttle is None else str(throttle)}
-    made = plan_change(session, find("partition", "move").operation(arguments), Origin("logctl partition move"))
+    pace = pace_of(None if throttle is None else str(throttle), None, allowed=GATES)
+    listed = tuple(target._replace(origin=()) for target in targets)
+    made = plan_change(session, MovePartitions({}, listed=listed, pace=pace), Origin("logctl partition move"))
     if made.plan.steps:
         made.start(Answer(yes=True))
 
@@ -248,7 +251,11 @@ def _cancel(session: Session, given: GivenOptions) -> None:
     moving = under_way(session.cluster, None, session.deadline)
     active = [one.place for one in targets if one.place in moving]
     if active:
-        change(session, "partition cancel-move", {"partitions": [f"{topic}:{number}" for topic, number in active]})
+        from logctl.admin.moves.cancel import CancelMoves
+        from logctl.admin.moves.limits import GATES
+        from logctl.admin.moves.reassignments import by_topic
+
+        carry_out(session, CancelMoves(by_topic(active), GATES, keeps_throttles=True), "logctl partition cancel-move")
         print(f"Successfully cancelled partition reassignments for: {','.join(sorted(map(_dashed, active)))}")
     else:
         print("None of the specified partition reassignments are active.")
@@ -268,7 +275,7 @@ def _list(session: Session, given: GivenOptions) -> None:
         return
     current = _replicas(session, [topic for topic, _ in moving])
     print("Current partition reassignments:")
-    for place, (adding, removing) in sorted(moving.items()):
+    for place, (_, adding, removing) in sorted(moving.items()):
         line = f"{_dashed(place)}: replicas: {','.join(map(str, current.get(place, ())))}."
         for title, brokers in (("adding", adding), ("removing", removing)):
             line += f" {title}: {','.join(map(str, sorted(brokers)))}." if brokers else ""

@@ -16,13 +16,14 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.executor import execute
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.runner import Answer, Origin, plan_change
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.groups.reader import GroupReader
-from logctl.admin.moves.owned_throttles import restore_throttles, set_throttles
-from logctl.admin.moves.reassignments import TargetReplicas, arguments_of, move
+from logctl.admin.moves.limits import GATES, MoveLimits
+from logctl.admin.moves.move_partitions import MovePartitions
 from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.admin.records.producer import ProduceOptions, Producer
 from logctl.admin.records.text import LineFormat
@@ -142,23 +143,16 @@ class DemoWorkload:
 
     def _move(self, session: Session) -> None:
         topic = next(topic for topic in TOPICS if not topic.rate)
-        place = topic.name, 0
         while not self._stopped.wait(_MOVE_EVERY_S / 3):
             session = session.renewed()
             found = session.cluster.refresh(session.deadline, [topic.name]).topics[0].partitions[0]
             before = tuple(found.replica_nodes)
             new = next(broker for broker in sorted(session.cluster.brokers) if broker not in before)
-            held_back: dict[str, Any] = {"partitions": [[*place, list(before), [new]]], "rates": {}}
-            set_throttles(session.cluster, {**held_back, "bytes_per_s": _MOVE_BYTES_PER_S}, session.deadline, False)
-            try:
-                moving = move(
-                    session.cluster, arguments_of([TargetReplicas(place, (*before[1:], new))]), session.deadline, False
-                )
-                for _ in moving:
-                    if self._stopped.is_set():
-                        return
-            finally:
-                restore_throttles(session.cluster, held_back, session.renewed().deadline, False)
+            pace = MoveLimits(_MOVE_BYTES_PER_S, allowed=GATES)
+            plan = plan_change(session, MovePartitions({topic.name: (0,)}, (*before[1:], new), pace=pace)).plan
+            for _ in execute(plan, session.cluster, session.deadline):
+                if self._stopped.is_set():
+                    return
             self._stopped.wait(_MOVE_EVERY_S * 2 / 3)
 
 

@@ -100,10 +100,12 @@ def reading(listing: Listing, *, watch: bool = False) -> Callable[[Callable[...,
     return decorate
 
 
-def monitoring(listing: Listing) -> Callable[[Callable[..., Look]], Command]:
+def monitoring(
+    listing: Listing, until: Callable[[View], bool] = lambda view: False
+) -> Callable[[Callable[..., Look]], Command]:
     """A command that compares each round of --watch with those before it: (session, ...) -> Look. It is called once,
-    and what it returns in every round."""
-    return lambda command: _listing(listing, command, command, _WATCHING)
+    and what it returns in every round, up to one for which `until` holds."""
+    return lambda command: _listing(listing, command, command, _WATCHING, until)
 
 
 def watching(listing: Listing, until: Callable[[View], bool]) -> Callable[[Callable[..., View]], Command]:

@@ -73,6 +73,8 @@ def can_ask() -> bool:
 
 
 def _show(plan: Plan) -> None:
+    for line in plan.summary:
+        note(line)
     for step in plan.steps[:_STEPS_SHOWN]:
         note(f"about to {step_line(step)}")
     if len(plan.steps) > _STEPS_SHOWN:

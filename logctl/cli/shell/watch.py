@@ -36,13 +36,13 @@ def watch(
         while True:
             show(view, layout)
             if not view.errors and until(view):
-                return Exit.DONE
+                return view.code
             if layout.form is Format.CSV:
                 layout = layout._replace(headers=False)
             time.sleep(interval_s)
             view = _look_again(look, view)
     except KeyboardInterrupt:
-        return Exit.DONE
+        return Exit.UNKNOWN if view.code == Exit.UNKNOWN else Exit.DONE
 
 
 def _look_again(look: Callable[[], View], before: View) -> View:

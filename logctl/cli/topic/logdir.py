@@ -12,6 +12,7 @@ import typer
 from logctl.admin.listings.listing import View
 from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, held, listed, place
 from logctl.cli.shell.command import reading
+from logctl.cli.shell.registered import add_changes
 from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -31,10 +32,13 @@ TopicList = Annotated[str | None, typer.Option("--topic-list", hidden=True)]
 
 def register(app: typer.Typer) -> None:
     """Add `logctl logdir`."""
-    logdir = typer.Typer(no_args_is_help=True, help="Show the log directories of brokers and the replicas in them.")
+    logdir = typer.Typer(
+        no_args_is_help=True, help="Show the log directories of brokers, and move replicas between them."
+    )
     logdir.command("list")(list_command)
     logdir.command("ls", hidden=True)(list_command)
     logdir.command("describe")(describe_command)
+    add_changes(logdir, "logdir")
     app.add_typer(logdir, name="logdir")
 
 

@@ -112,7 +112,7 @@ def moves_command(session: Session) -> Look:
     def look(now: Session) -> View:
         found = monitor.look(now.cluster, now.deadline)
         items = [move_listing.listed(one) for one in found.moves]
-        return move_listing.LISTED.view(items, found.failures, cluster_id=now.cluster.cluster_id)
+        return move_listing.LISTED.view(items, cluster_id=now.cluster.cluster_id)
 
     return look
 

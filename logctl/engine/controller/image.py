@@ -120,6 +120,11 @@ class BrokerRegistration(NamedTuple):
         """Whether it may lead and take new replicas."""
         return not self.fenced and not self.in_controlled_shutdown
 
+    @property
+    def is_cordoned(self) -> bool:
+        """All of its log directories are, so that no new partition is placed on it (KIP-1066)."""
+        return bool(self.log_dirs) and set(self.log_dirs) <= set(self.cordoned_log_dirs or ())
+
     def endpoint(self, listener: str) -> RegisteredEndpoint | None:
         return next((endpoint for endpoint in self.endpoints if endpoint.name.upper() == listener.upper()), None)
 

@@ -23,10 +23,12 @@ def place(
     brokers: Sequence[BrokerRegistration], partitions: int, replication_factor: int, start: int
 ) -> list[tuple[int, ...]]:
     """Replicas for `partitions` new partitions, preferred leader first. `start` says where in the row to begin.
+    Cordoned brokers are left out where the others are enough.
 
     Raises WireError INVALID_REPLICATION_FACTOR when there are too few brokers, or none that may lead.
     """
-    row = _alternate(brokers)
+    uncordoned = [broker for broker in brokers if not broker.is_cordoned]
+    row = _alternate(uncordoned if len(uncordoned) >= replication_factor else brokers)
     if replication_factor > len(row):
         raise WireError(
             errors.INVALID_REPLICATION_FACTOR,

@@ -10,7 +10,6 @@ from logctl.admin.moves.move_listing import LISTED
 from logctl.tui.actions import NOTHING, changes, opens
 from logctl.tui.collect import Item, PolledSource, ReadItems
 from logctl.tui.columns import WARNING, TableColumn, all_listed
-from logctl.tui.sources import reasons
 from logctl.tui.view import ResourceView
 
 if TYPE_CHECKING:
@@ -28,7 +27,7 @@ def _moves(session: Session, visible: Sequence[str]) -> ReadItems:
 
     monitor = _monitors.setdefault(session.cluster, MoveMonitor())
     found = monitor.look(session.cluster, session.deadline)
-    return ReadItems([dict(listed(one)) for one in found.moves], reasons(found.failures))
+    return ReadItems([dict(listed(one)) for one in found.moves])
 
 
 def _throttles(session: Session, visible: Sequence[str]) -> ReadItems:
@@ -58,6 +57,9 @@ class Reassignments(ResourceView):
             "ctrl+d",
         ),
         changes("reassignments.move", "Move partitions", ("partition", "move"), key="n", takes=NOTHING),
+        changes("reassignments.execute", "Drain or balance", ("reassign", "execute"), key="b", takes=NOTHING),
+        changes("reassignments.throttle", "Change the throttle", ("reassign", "throttle set"), key="t", takes=NOTHING),
+        changes("reassignments.rollback", "Roll back", ("reassign", "rollback"), key="B", takes=NOTHING),
         changes("reassignments.unthrottle", "Remove throttles", ("partition", "unthrottle"), key="T", takes=NOTHING),
     )
 
@@ -80,8 +82,7 @@ class Reassignments(ResourceView):
 
 
 def _rate_style(item: Item) -> str:
-    """A move that makes no progress is marked."""
-    return WARNING if item["bytes_per_second"] == 0 and item["copied_bytes"] != item["total_bytes"] else ""
+    return WARNING if item.get("stuck") else ""
 
 
 VIEW = Reassignments

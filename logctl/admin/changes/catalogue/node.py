@@ -5,6 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Annotated, Literal
 
 from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.catalogue.move_arguments import (
+    Batch,
+    Throttle,
+)
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.errors import UsageError
@@ -12,26 +16,44 @@ from logctl.errors import UsageError
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
 
-Throttle = Annotated[str | None, Argument("What each broker may send and take for it: 50MiB (a second).", "RATE")]
 Data = Annotated[str | None, Argument("Data folder. Without it: logctl/ in the user's data folder.", "DIR")]
 Blocking = Annotated[bool, Argument("Even if partitions cannot be read or written meanwhile.")]
-Batch = Annotated[int | None, Argument("Move at most N partitions at a time.", "N")]
 
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
 def drain(
-    node: Annotated[int, Argument("Id of a node.", "NODE")], *, throttle: Throttle = None, batch: Batch = None
+    node: Annotated[int, Argument("Id of a node.", "NODE")],
+    *,
+    throttle: Throttle = None,
+    batch: Batch = None,
+    cordon: Annotated[bool, Argument("Keep new replicas off it until `node undrain` (Apache Kafka 4.3).")] = False,
 ) -> Operation:
-    """Move every replica of a broker to the others: other racks first, then the one that holds the fewest.
+    """Move every replica of a broker to the others: other racks first, then the one that holds the least.
 
     Waits until all have arrived, however long that takes; --timeout is how long nothing may get on. After Ctrl-C the
-    cluster goes on moving. New topics may be placed on the broker afterwards. A throttle is removed at the end; after
-    an interruption `logctl audit resume` does that.
+    cluster goes on moving. A throttle is removed at the end; after an interruption `logctl audit resume` does that.
     """
-    from logctl.admin.moves.owned_throttles import pace_of
+    from logctl.admin.moves.limits import pace_of
+    from logctl.admin.nodes.cordon import with_cordon
     from logctl.admin.nodes.decommission import Decommission
 
-    return Decommission(node, drain=True, only_drain=True, pace=pace_of(throttle, batch))
+    drained = Decommission(node, drain=True, only_drain=True, pace=pace_of(throttle, batch))
+    return with_cordon(f"cordon and drain node {node}", node, True, drained) if cordon else drained
+
+
+@change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "auto"})
+def undrain(
+    node: Annotated[int, Argument("Id of a broker.", "NODE")], *, throttle: Throttle = None, batch: Batch = None
+) -> Operation:
+    """Take a drained broker back: remove its cordon, and give it its share of the replicas.
+
+    `logctl reassign rollback` gives it the very replicas that it had.
+    """
+    from logctl.admin.moves.limits import pace_of
+    from logctl.admin.nodes.cordon import with_cordon
+    from logctl.admin.nodes.fill import FillNode
+
+    return with_cordon(f"undrain node {node}", node, False, FillNode(node, pace_of(throttle, batch)))
 
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "drain": True})
@@ -49,7 +71,7 @@ def decommission(
     under another name; one that runs elsewhere must be stopped there, and the command repeated. --timeout is how long
     nothing may get on. Replaces kafka-cluster unregister.
     """
-    from logctl.admin.moves.owned_throttles import pace_of
+    from logctl.admin.moves.limits import pace_of
     from logctl.admin.nodes.decommission import Decommission
     from logctl.admin.nodes.local_node import DecommissionHere
 
@@ -65,7 +87,7 @@ def fill(
     Waits until all have arrived, however long that takes; --timeout is how long nothing may get on. After Ctrl-C the
     cluster goes on moving. A throttle is removed at the end; after an interruption `logctl audit resume` does that.
     """
-    from logctl.admin.moves.owned_throttles import pace_of
+    from logctl.admin.moves.limits import pace_of
     from logctl.admin.nodes.fill import FillNode
 
     return FillNode(node, pace_of(throttle, batch))

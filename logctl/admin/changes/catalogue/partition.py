@@ -5,6 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Annotated, Literal
 
 from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.catalogue.move_arguments import (
+    Allow,
+    Batch,
+    Pinned,
+    Places,
+    Throttle,
+    Tolerance,
+)
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.errors import UsageError
@@ -15,9 +23,7 @@ if TYPE_CHECKING:
 
 @change(risk=Risk.DESTRUCTIVE, example={"preferred": True, "everywhere": True})
 def elect(
-    partitions: Annotated[
-        tuple[str, ...], Argument("Topics, or some of their partitions.", "TOPIC[:PARTITION,...]")
-    ] = (),
+    partitions: Places = (),
     *,
     preferred: Annotated[bool, Argument("The first of the replicas, if it is in sync.")] = False,
     unclean: Annotated[bool, Argument("Any live replica, where there is no leader: RECORDS ARE LOST.")] = False,
@@ -50,15 +56,11 @@ def elect(
 
 @change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": "2,3,1", "throttle": "50MiB"})
 def move(
-    partitions: Annotated[
-        tuple[str, ...], Argument("Topics, or some of their partitions.", "TOPIC[:PARTITION,...]")
-    ] = (),
+    partitions: Places = (),
     *,
     to: Annotated[str | None, Argument("Ids of the brokers, the preferred leader first: 2,3,1.", "BROKER,...")] = None,
-    throttle: Annotated[
-        str | None, Argument("What each broker may send and take for it: 50MiB (a second).", "RATE")
-    ] = None,
-    batch: Annotated[int | None, Argument("Move at most N partitions at a time.", "N")] = None,
+    throttle: Throttle = None,
+    batch: Batch = None,
     reassignment_json_file: Annotated[
         str | None, Argument("Partitions with replicas, as kafka-reassign-partitions takes them.", "FILE")
     ] = None,
@@ -69,8 +71,9 @@ def move(
     cluster goes on moving; `logctl partition moves` shows how far it is. A throttle is removed at the end; after an
     interruption `logctl audit resume` does that. Replaces kafka-reassign-partitions --execute.
     """
-    from logctl.admin.moves.move_partitions import MovePartitions, parse_brokers, read_targets
-    from logctl.admin.moves.owned_throttles import pace_of
+    from logctl.admin.moves.limits import pace_of
+    from logctl.admin.moves.move_partitions import MovePartitions, parse_brokers
+    from logctl.admin.moves.reassignment_files import read_targets
     from logctl.admin.topics.partitions import parse_places
     from logctl.files.text import read_text, source_name
 
@@ -91,14 +94,10 @@ def move(
 def balance(
     *,
     by: Annotated[Literal["bytes", "replicas"], Argument("What every broker gets its share of.")] = "bytes",
-    tolerance: Annotated[int, Argument("How far from the average a broker may stay, in percent.", "PERCENT")] = 5,
-    exclude: Annotated[
-        tuple[str, ...], Argument("Topics that stay where they are: names or shell patterns.", "TOPIC")
-    ] = (),
-    throttle: Annotated[
-        str | None, Argument("What each broker may send and take for it: 50MiB (a second).", "RATE")
-    ] = None,
-    batch: Annotated[int | None, Argument("Move at most N partitions at a time.", "N")] = None,
+    tolerance: Tolerance = 5,
+    exclude: Pinned = (),
+    throttle: Throttle = None,
+    batch: Batch = None,
 ) -> Operation:
     """Move replicas until every broker has its share, and copy as few bytes as possible.
 
@@ -107,19 +106,30 @@ def balance(
     cluster goes on moving, and `logctl partition moves` shows how far it is. A throttle is removed at the end; after an
     interruption `logctl audit resume` does that.
     """
-    from logctl.admin.moves.goals import BalancePartitions
-    from logctl.admin.moves.owned_throttles import pace_of
+    from logctl.admin.moves.goals import MoveGoal
+    from logctl.admin.moves.limits import pace_of
+    from logctl.admin.moves.reassign import Reassign
 
-    return BalancePartitions(by == "bytes", tolerance, exclude, pace_of(throttle, batch))
+    return Reassign(MoveGoal(by, tolerance_percent=tolerance, pinned=exclude), pace_of(throttle, batch))
 
 
-@change(risk=Risk.SAFE, example={"partitions": ["orders:0"]})
+@change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": 2})
+def transfer_leader(
+    partitions: Places, *, to: Annotated[int, Argument("Id of a broker with a replica in sync.", "BROKER")]
+) -> Operation:
+    """Make a broker the preferred leader of partitions, and elect it. Nothing is copied."""
+    from logctl.admin.moves.leader_transfer import TransferLeader
+    from logctl.admin.topics.partitions import parse_places
+
+    return TransferLeader(parse_places(partitions), to)
+
+
+@change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"]})
 def cancel_move(
-    partitions: Annotated[
-        tuple[str, ...], Argument("Topics, or some of their partitions.", "TOPIC[:PARTITION,...]")
-    ] = (),
+    partitions: Places = (),
     *,
     everywhere: Annotated[bool, Argument("Every reassignment of the cluster.", option="--all")] = False,
+    allow: Allow = (),
 ) -> Operation:
     """Cancel running reassignments: the partitions keep the replicas that they had before.
 
@@ -130,7 +140,7 @@ def cancel_move(
 
     if bool(partitions) == everywhere:
         raise UsageError("say which reassignments: TOPIC, TOPIC:PARTITION or --all")
-    return CancelMoves(None if everywhere else parse_places(partitions))
+    return CancelMoves(None if everywhere else parse_places(partitions), allow)
 
 
 @change(risk=Risk.SAFE, example={})

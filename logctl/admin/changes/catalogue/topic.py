@@ -6,6 +6,12 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.catalogue.move_arguments import (
+    PER_BROKER,
+    Allow,
+    PerBroker,
+    Throttle,
+)
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
 from logctl.errors import UsageError
@@ -66,7 +72,8 @@ def alter(
     kafka-topics --alter.
     """
     from logctl.admin.configs.input import plain_settings
-    from logctl.admin.moves.replication_factor import ChangeReplicationFactor
+    from logctl.admin.moves.goals import MoveGoal
+    from logctl.admin.moves.reassign import Reassign
     from logctl.admin.topics.alter import AlterTopic
     from logctl.admin.topics.partitions import parse_assignment
 
@@ -79,8 +86,28 @@ def alter(
     if replication_factor is not None:
         if partitions is not None or brokers or settings:
             raise UsageError("--replication-factor is changed by itself", "make the other changes with another command")
-        return ChangeReplicationFactor(topic, replication_factor)
+        return Reassign(MoveGoal(factors={topic: replication_factor}))
     return AlterTopic(topic, partitions, brokers, settings)
+
+
+@change(risk=Risk.DISRUPTIVE, example={"topic": "orders", "factor": 3})
+def set_rf(
+    topic: Annotated[str, Argument("The name of the topic.", "TOPIC")],
+    factor: Annotated[int, Argument("Replicas of each partition afterwards.", "FACTOR")],
+    *,
+    throttle: Throttle = "auto",
+    per_broker: PerBroker = PER_BROKER,
+    allow: Allow = (),
+) -> Operation:
+    """Change the replication factor of a topic, with the waves, throttles and gates of `logctl reassign execute`.
+
+    New replicas go to other racks first. Replicas that are not in sync, or share a rack, are the first to go.
+    """
+    from logctl.admin.moves.goals import MoveGoal
+    from logctl.admin.moves.limits import pace_of
+    from logctl.admin.moves.reassign import Reassign
+
+    return Reassign(MoveGoal(factors={topic: factor}), pace_of(throttle, None, per_broker, allow))
 
 
 @change(example={"topic": "orders", "total": 12})

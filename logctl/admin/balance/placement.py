@@ -1,0 +1,129 @@
+"""The moves that a goal demands whatever the balance is: drain, replace, replication factor, racks.
+
+Large partitions are placed first. A new replica goes to a rack with the fewest of its partition, and there to the
+broker with the least load that has room. Partitions that weigh next to nothing go by the number of replicas, or all of
+them would end on one broker.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, insort
+from collections import Counter
+from typing import Final
+
+from logctl.admin.balance.layout import ReplicaLayout, Replicas, added, substituted
+from logctl.admin.wording import counted
+from logctl.errors import Declined
+
+_LIGHT_SHARE: Final = 20
+"""A partition is light when it has less than the average weight divided by this."""
+
+
+def place_demanded(layout: ReplicaLayout) -> int:
+    """Returns the bytes that are copied for it. Raises Declined where a partition cannot have its replicas."""
+    goal, leaving = layout.goal, layout.goal.leaving
+    affected = [
+        index
+        for index, one in enumerate(layout.partitions)
+        if one.factor or not leaving.isdisjoint(one.replicas) or (goal.repair_racks and not one.pinned)
+    ]
+    placer, copied_bytes = _Placer(layout), 0
+    for index in sorted(affected, key=layout.weights.__getitem__, reverse=True):
+        before = layout.replicas[index]
+        placer.place(index)
+        copied_bytes += layout.sizes[index] * len(added(before, layout.replicas[index]))
+    return copied_bytes
+
+
+class _Placer:
+    def __init__(self, layout: ReplicaLayout) -> None:
+        self._layout = layout
+        self._goal = layout.goal
+        self._leaving = layout.goal.leaving
+        self._light = sum(layout.weights) // max(1, len(layout.weights)) // _LIGHT_SHARE
+        self._by_load = sorted((load, broker) for broker, load in layout.load.items())
+        self._by_count = sorted((count, broker) for broker, count in layout.count.items())
+        self._racks = Counter(self._goal.racks[broker] for broker in layout.brokers)
+
+    def place(self, index: int) -> None:
+        partition = self._layout.partitions[index]
+        replicas, factor = partition.replicas, partition.factor or len(partition.replicas)
+        while len(replicas) > factor:
+            replicas = self._without_one(index, replicas)
+        for old, new in self._goal.replace.items():
+            replicas = replicas if new in replicas else substituted(replicas, old, new)
+        for old in [broker for broker in replicas if broker in self._leaving]:
+            replicas = substituted(replicas, old, self._destination(index, replicas))
+        while len(replicas) < factor:
+            replicas = (*replicas, self._destination(index, replicas))
+        if self._goal.repair_racks:
+            replicas = self._spread(index, replicas)
+        if replicas == partition.replicas:
+            return
+        if partition.pinned:
+            raise Declined(f"topic {partition.place[0]} is pinned, and the goal needs it to move", "do not pin it")
+        self._assign(index, replicas)
+
+    def _without_one(self, index: int, replicas: Replicas) -> Replicas:
+        layout, partition = self._layout, self._layout.partitions[index]
+
+        def dispensable(broker: int) -> tuple[int, ...]:
+            mates, load = layout.rack_mates(broker, replicas), self._measure(index).get(broker, 0)
+            return broker in self._leaving, broker in partition.lagging, mates, broker != replicas[0], load
+
+        candidates = [broker for broker in reversed(replicas) if broker not in self._goal.excluded]
+        if not candidates:
+            raise Declined(f"topic {partition.place[0]} cannot lose a replica without a change of an excluded broker")
+        dropped = max(candidates, key=dispensable)
+        return tuple(broker for broker in replicas if broker != dropped)
+
+    def _spread(self, index: int, replicas: Replicas) -> Replicas:
+        """Followers move before the preferred leader."""
+        layout = self._layout
+        while True:
+            movable = [broker for broker in reversed(replicas) if broker in layout.load]
+            mates = {broker: layout.rack_mates(broker, replicas) for broker in movable}
+            if not any(mates.values()) or self._fewest_mates(replicas) >= max(mates.values()):
+                return replicas
+            replicas = substituted(replicas, max(mates, key=mates.__getitem__), self._destination(index, replicas))
+
+    def _fewest_mates(self, replicas: Replicas) -> int:
+        """The least company that a further replica can have in its rack."""
+        racks = self._goal.racks
+        used = [racks.get(broker) for broker in replicas]
+        taken = [racks[broker] for broker in replicas if broker in self._layout.load]
+        free = [rack for rack, brokers in self._racks.items() if brokers > taken.count(rack)]
+        return min((0 if rack is None else used.count(rack) for rack in free), default=len(replicas))
+
+    def _destination(self, index: int, replicas: Replicas) -> int:
+        """Where no broker of the right rack has room, the one with the most: the gate for disks then names it."""
+        layout, partition = self._layout, self._layout.partitions[index]
+        staying = tuple(broker for broker in replicas if broker not in self._leaving)
+        fewest, full = self._fewest_mates(staying), []
+        for _, broker in self._by_load if self._measure(index) is layout.load else self._by_count:
+            if broker not in replicas and layout.rack_mates(broker, staying) == fewest:
+                if layout.room[broker] >= partition.size_bytes:
+                    return broker
+                full.append(broker)
+        if not full:
+            raise Declined(
+                f"{counted(len(layout.brokers), 'other broker')} cannot hold what needs more: "
+                f"{partition.place[0]} ({partition.factor or len(replicas)} replicas)",
+                "add a broker first, or lower the replication factor: `logctl topic alter NAME --replication-factor N`",
+            )
+        return max(full, key=layout.room.__getitem__)
+
+    def _measure(self, index: int) -> dict[int, int]:
+        return self._layout.load if self._layout.weights[index] > self._light else self._layout.count
+
+    def _assign(self, index: int, replicas: Replicas) -> None:
+        layout = self._layout
+        changed = [broker for broker in {*replicas} ^ {*layout.replicas[index]} if broker in layout.load]
+        orders = (self._by_load, layout.load), (self._by_count, layout.count)
+        for order, measure in orders:
+            for broker in changed:
+                del order[bisect_left(order, (measure[broker], broker))]
+        layout.assign(index, replicas)
+        for order, measure in orders:
+            for broker in changed:
+                insort(order, (measure[broker], broker))

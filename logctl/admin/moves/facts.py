@@ -1,0 +1,111 @@
+"""What a plan of moves has to know besides the metadata: sizes, disks, write rates, min.insync.replicas.
+
+A cluster may refuse to report these. The plan is then made without them, and says so.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from types import MappingProxyType
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
+from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.positions import Place
+from logctl.admin.cluster.routing import Cluster
+from logctl.admin.configs.configs import Entity, describe_each
+from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
+from logctl.errors import LogctlError
+
+DISKS: Final = Resource("move-facts", "disks")
+WRITE_RATES: Final = Resource("move-facts", "write rates")
+MIN_ISR: Final = Resource("move-facts", "min.insync.replicas")
+
+RESERVE_PERCENT: Final = 10
+"""Of a volume; no move is planned into it."""
+_SAMPLE_S: Final = 2.0
+_SAME_VOLUME_BYTES: Final = 64 << 20
+
+
+class MoveFacts(NamedTuple):
+    """`sizes`: of the largest replica of each partition. `write_rates`: in bytes a second."""
+
+    log_dirs: tuple[BrokerLogDir, ...] = ()
+    sizes: Mapping[Place, int] = MappingProxyType({})
+    write_rates: Mapping[Place, int] = MappingProxyType({})
+    min_isr: Mapping[str, int] = MappingProxyType({})
+
+    @property
+    def closed_brokers(self) -> frozenset[int]:
+        """Those without a directory that takes replicas."""
+        return frozenset(one.broker for one in self.log_dirs) - {one.broker for one in self.log_dirs if is_open(one)}
+
+
+def facts_of(snapshot: Snapshot) -> MoveFacts:
+    fields: dict[str, Any] = {}
+    for resource in (DISKS, WRITE_RATES, MIN_ISR):
+        fields |= snapshot.states.get(resource) or {}
+    return MoveFacts(**fields)
+
+
+def is_open(log_dir: BrokerLogDir) -> bool:
+    return log_dir.failure is None and not log_dir.cordoned
+
+
+def room_of(log_dir: BrokerLogDir) -> int | None:
+    """What its volume takes until only the reserve is free; None if that is not reported."""
+    if log_dir.total_bytes is None or log_dir.usable_bytes is None:
+        return None
+    return log_dir.usable_bytes - log_dir.total_bytes * RESERVE_PERCENT // 100
+
+
+def room_bytes(log_dirs: Iterable[BrokerLogDir]) -> dict[int, int]:
+    """Of each broker. Directories that report the same size and nearly the same free space count as one volume."""
+    room: Counter[int] = Counter()
+    volumes: dict[tuple[int, int | None], list[int]] = {}
+    for one in filter(is_open, log_dirs):
+        free, counted = room_of(one), volumes.setdefault((one.broker, one.total_bytes), [])
+        if free is not None and all(abs(free - other) > _SAME_VOLUME_BYTES for other in counted):
+            counted.append(free)
+            room[one.broker] += free
+    return dict(room)
+
+
+def reported_log_dirs(
+    cluster: Cluster, deadline: Deadline, topics: Mapping[str, Iterable[int]] | None = None
+) -> tuple[BrokerLogDir, ...]:
+    """Of the brokers that answer; one that hangs leaves time for the rest of the work."""
+    try:
+        brokers = tuple(cluster.brokers)
+        return tuple(describe_log_dirs(cluster, deadline.at_most(deadline.timeout_s / 3), brokers, topics).found)
+    except LogctlError:
+        return ()
+
+
+def observe_facts(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    """Fields of MoveFacts. Write rates are the growth of logs between two looks."""
+    log_dirs = reported_log_dirs(cluster, deadline)
+    seen = ObservedStates({DISKS.name: {"log_dirs": log_dirs, "sizes": (sizes := _sizes(log_dirs))}}, {})
+    if WRITE_RATES.name in names:
+        began_s = time.monotonic()
+        deadline.extend(_SAMPLE_S)
+        deadline.pause(_SAMPLE_S)
+        later, took_s = _sizes(reported_log_dirs(cluster, deadline)), time.monotonic() - began_s
+        rates = {place: max(0, round((size - sizes.get(place, size)) / took_s)) for place, size in later.items()}
+        seen.states[WRITE_RATES.name] = {"write_rates": rates}
+    if MIN_ISR.name in names:
+        found = describe_each(cluster, [Entity("topic", name) for name in cluster.topic_ids], deadline, [MIN_ISR.name])
+        minimum = {entity.name: int(configs[0].value) for entity, configs in found.answers.items() if configs}
+        seen.states[MIN_ISR.name] = {"min_isr": minimum}
+    return seen
+
+
+def _sizes(log_dirs: Iterable[BrokerLogDir]) -> dict[Place, int]:
+    sizes: dict[Place, int] = {}
+    for log_dir in log_dirs:
+        for replica in log_dir.replicas:
+            place = replica.topic, replica.partition
+            sizes[place] = max(sizes.get(place, 0), replica.size_bytes)
+    return sizes

@@ -1,0 +1,88 @@
+"""What speaks against starting or cancelling moves. A gate is a function that yields a sentence for what it finds."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from logctl.admin.balance.waves import Wave, ingress_bytes_per_s
+from logctl.admin.listings.units import rate_text, size_text
+from logctl.admin.moves.facts import RESERVE_PERCENT
+from logctl.admin.moves.held import HeldPartition, listed
+from logctl.admin.moves.limits import ONLY_WARNED, MoveLimits
+from logctl.admin.topics.partitions import place_text
+from logctl.errors import Declined
+
+
+class ClosedGate(NamedTuple):
+    gate: str
+    sentence: str
+
+
+def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str]) -> tuple[str, ...]:
+    """The sentences, as warnings. Raises Declined for those of gates that are not allowed."""
+    refusing = [one for one in closed if one.gate not in allowed]
+    if refusing:
+        flags = " ".join(dict.fromkeys(f"--allow {one.gate}" for one in refusing))
+        hint = "raise --throttle" if allowed == ONLY_WARNED else f"to go ahead all the same, add {flags}"
+        raise Declined("; ".join(one.sentence for one in refusing), hint)
+    return tuple(one.sentence for one in closed)
+
+
+def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Collection[int]) -> Iterator[ClosedGate]:
+    """Replicas that the moves remove do not count: replacing them is the cure."""
+    after = {move.place: move.after for move in moves}
+    kept = [(one, after.get(one.place, one.target)) for one in partitions]
+    if down := sorted({broker for _, replicas in kept for broker in replicas if broker not in running}):
+        yield ClosedGate("broker-down", f"brokers that keep replicas are down: {listed(map(str, down))}")
+    behind = [one for one, replicas in kept if any(broker in running and broker in replicas for broker in one.lagging)]
+    if behind:
+        yield ClosedGate("under-replicated", f"partitions are under-replicated: {_names(behind)}")
+
+
+def rack_gates(moves: Wave, racks: Mapping[int, str | None]) -> Iterator[ClosedGate]:
+    def spread(replicas: Sequence[int]) -> int:
+        return len({racks.get(broker) for broker in replicas} - {None})
+
+    without = [str(broker) for broker, rack in sorted(racks.items()) if rack is None]
+    if 0 < len(without) < len(racks):
+        yield ClosedGate("racks", f"some brokers have a rack, and these have none: {listed(without)}")
+    if fewer := [move for move in moves if spread(move.after) < min(spread(move.before), len(move.after))]:
+        yield ClosedGate("racks", f"partitions would be in fewer racks than now: {_names(fewer)}")
+
+
+def min_isr_gate(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[ClosedGate]:
+    if short := [move for move in moves if len(move.after) < min(len(move.before), min_isr.get(move.place[0], 1))]:
+        yield ClosedGate("min-isr", f"partitions would have fewer replicas than min.insync.replicas: {_names(short)}")
+
+
+def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
+    needed: Counter[int] = Counter()
+    for move in without_room:
+        needed.update(dict.fromkeys(move.adding, move.size_bytes))
+    if needed:
+        sizes = listed(f"{size_text(size)} on broker {broker}" for broker, size in sorted(needed.items()))
+        yield ClosedGate("disk", f"with {RESERVE_PERCENT}% of each disk kept free, there is no room for {sizes}")
+
+
+def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedGate]:
+    ingress = max(map(ingress_bytes_per_s, waves), default=0)
+    if limits.bytes_per_s is not None and not limits.adapts and limits.bytes_per_s <= ingress:
+        yield ClosedGate(
+            "slow-throttle",
+            f"a throttle of {rate_text(limits.bytes_per_s)} never finishes: it must be above the {rate_text(ingress)} "
+            "that replicating new records of these partitions takes on one broker",
+        )
+
+
+def cancel_gates(moving: Sequence[HeldPartition], running: Collection[int]) -> Iterator[ClosedGate]:
+    """A cancellation deletes the new replicas, which may be the better ones by now."""
+    if down := [one for one in moving if any(broker not in running for broker in one.settled)]:
+        yield ClosedGate("broker-down", f"original replicas are on brokers that are down: {_names(down)}")
+    if behind := [one for one in moving if any(broker in running for broker in one.lagging)]:
+        yield ClosedGate("under-replicated", f"original replicas are not in sync: {_names(behind)}")
+
+
+def _names(partitions: Wave | Sequence[HeldPartition]) -> str:
+    return listed(place_text(one.place) for one in partitions)

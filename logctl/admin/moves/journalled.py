@@ -1,0 +1,53 @@
+"""Reassignments in the journal."""
+
+from __future__ import annotations
+
+import os
+from typing import NamedTuple
+
+from logctl.admin.changes.history import History, JournalledPlan
+from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.routing import Cluster
+from logctl.admin.moves.leftovers import plans_of
+from logctl.admin.moves.reassignment_files import read_reassignment
+from logctl.admin.moves.reassignments import TargetReplicas, targets_in
+from logctl.errors import UsageError
+from logctl.files.text import STDIN, source_name
+
+
+class NamedReassignment(NamedTuple):
+    """`record` is None for a file."""
+
+    name: str
+    targets: tuple[TargetReplicas, ...]
+    record: JournalledPlan | None
+
+
+def reassignments_of(cluster: Cluster, deadline: Deadline) -> list[JournalledPlan]:
+    """The plans that move replicas of this cluster or cancel that, the one that was last worked on at the end."""
+    cluster.refresh(deadline)
+    actions = ("replicas.move", "move.cancel")
+    return [one for one in plans_of(cluster) if any(step["action"] in actions for step in one.document["steps"])]
+
+
+def targets_of(record: JournalledPlan) -> tuple[TargetReplicas, ...]:
+    found = []
+    for step in record.plan().steps:
+        if step.action == "replicas.move":
+            back = step.undo
+            origins = targets_in(back.arguments) if back is not None and back.action == step.action else {}
+            found += [TargetReplicas(one, ids, origins.get(one, ())) for one, ids in targets_in(step.arguments).items()]
+    return tuple(found)
+
+
+def find_reassignment(source: str, cluster: Cluster, deadline: Deadline) -> NamedReassignment:
+    """In a file, or in the journal by its id or as 'last'. Raises UsageError."""
+    if source == STDIN or os.path.exists(source):
+        return NamedReassignment(source_name(source), read_reassignment(source), None)
+    moving = tuple(one for one in reassignments_of(cluster, deadline) if targets_of(one))
+    try:
+        record = History(moving, 0).find(source)
+    except UsageError:
+        hint = "`logctl reassign list` shows those of the journal"
+        raise UsageError(f"{source} is neither a file nor one reassignment of this cluster", hint) from None
+    return NamedReassignment(f"plan {record.plan_id}", targets_of(record), record)

@@ -1,0 +1,52 @@
+"""Another leader without copying: another order of replicas, then a preferred election."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from logctl.admin.changes.operation import Plan, joined_plans
+from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
+from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas, by_topic
+from logctl.admin.moves.schedule import schedule
+from logctl.admin.topics.elections import Elect, ElectionType
+from logctl.admin.topics.partitions import place_text
+from logctl.errors import Declined
+
+
+class TransferLeader(NamedTuple):
+    """`places`: partitions by topic, None for all of a topic."""
+
+    places: Mapping[str, tuple[int, ...] | None]
+    broker: int
+
+    def check(self) -> None:
+        """The partitions were parsed."""
+
+    def wants(self) -> Wants:
+        return Wants(tuple(self.places), near=True, looks=(MOVES,))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        refuse_unknown(self.broker, snapshot)
+        chosen = chosen_partitions(snapshot, self.places)
+        if unfit := [
+            place_text(one.place) for one in chosen if self.broker not in {*one.partition.isr} & {*one.target}
+        ]:
+            hint = "`logctl partition move` gives it one"
+            raise Declined(f"broker {self.broker} has no replica in sync of {listed(unfit)}", hint)
+        targets = [TargetReplicas(one.place, tuple(sorted(one.target, key=self.broker.__ne__))) for one in chosen]
+        plan = reordered_and_elected(f"let broker {self.broker} lead", targets, snapshot)
+        return plan if plan.steps else plan._replace(notes=(f"broker {self.broker} leads them already",))
+
+
+def reordered_and_elected(title: str, targets: Sequence[TargetReplicas], snapshot: Snapshot) -> Plan:
+    """The election is planned for the order that the replicas will have by then."""
+    orders, topics = {target.place: target.replicas for target in targets}, dict(snapshot.topics)
+    places = {name: tuple(numbers) for name, numbers in by_topic(orders).items()}
+    for name in places:
+        then = (one._replace(replicas=orders.get((name, one.number), one.replicas)) for one in topics[name].partitions)
+        topics[name] = topics[name]._replace(partitions=tuple(then))
+    election = Elect(ElectionType.PREFERRED, places).plan(snapshot._replace(topics=topics))
+    return joined_plans(title, (schedule(targets, snapshot, MoveLimits()).plan(title), election), snapshot.cluster_id)

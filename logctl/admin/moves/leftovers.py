@@ -1,0 +1,103 @@
+"""Throttles that a plan in the journal has set and not put back, because it runs, was interrupted or has failed.
+
+The journal alone does not prove that they are still there: they may have been removed by hand, and others set since. So
+a claim counts only while the cluster shows its replicas or its rate.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.history import DONE, JournalledPlan, read_history
+from logctl.admin.changes.journal import Journal
+from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step, Undo
+from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
+from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.routing import Cluster
+from logctl.admin.configs.configs import Entity
+from logctl.admin.moves.owned_throttles import SET_THROTTLES, ThrottleClaim
+from logctl.admin.moves.throttles import ThrottleSettings, throttle_settings
+
+CLAIMS: Final = Resource("throttle-claims", "open")
+UNCLAIMED: Final = Resource("throttle-claims", "the operator's own")
+
+
+class OpenClaim(NamedTuple):
+    """`claim` has only the brokers that answer. `is_running`: a process carries out its plan. `is_needed`: one of its
+    partitions is moving."""
+
+    claim: ThrottleClaim
+    is_running: bool
+    is_needed: bool
+
+    @property
+    def is_left_over(self) -> bool:
+        return not self.is_running and not self.is_needed
+
+
+def plans_of(cluster: Cluster) -> list[JournalledPlan]:
+    """The plans of this cluster, the one that was last worked on at the end."""
+    records = [one for one in read_history(Journal()).records if one.cluster_id == cluster.cluster_id]
+    return sorted(records, key=lambda one: one.changed_at)
+
+
+def open_claims(cluster: Cluster, deadline: Deadline) -> list[OpenClaim]:
+    records, found = plans_of(cluster), []
+    running = {one.plan_id for one in records if one.running}
+    for claim, is_partly_restored in _unrestored(records):
+        now = claim.settings(cluster, deadline)
+        claim = claim._replace(rates={one: rates for one, rates in claim.rates.items() if Entity("broker", one) in now})
+        differing = [entity for entity, values in claim.restored(now).items() if values != now[entity]]
+        shows_it = any(one.kind == "topic" or str(claim.bytes_per_s) in now[one].values() for one in differing)
+        if shows_it or (differing and (claim.adapts or is_partly_restored)):
+            found.append(OpenClaim(claim, claim.plan_id in running, claim.is_needed(cluster, deadline)))
+    return found
+
+
+def _unrestored(records: Iterable[JournalledPlan]) -> Iterator[tuple[ThrottleClaim, bool]]:
+    """Claims with the brokers that no step has restored, and whether other brokers were."""
+    claims: dict[str, tuple[ThrottleClaim, bool]] = {}
+    for record in records:
+        for number, step in enumerate(record.document["steps"]):
+            if "claim" not in step["arguments"] or number not in record.steps:
+                continue
+            claim = ThrottleClaim(**step["arguments"]["claim"])
+            if step["action"] == SET_THROTTLES:
+                claims[record.plan_id] = claim._replace(plan_id=record.plan_id), False
+            elif record.step(number).state == DONE:
+                for owner in claims.keys() & ([claim.plan_id] if claim.plan_id else [record.plan_id, record.undoes]):
+                    whole = claims.pop(owner)[0]
+                    if rest := {one: rates for one, rates in whole.rates.items() if one not in claim.rates}:
+                        claims[owner] = whole._replace(rates=rest, lists={}), True
+    yield from claims.values()
+
+
+def observe_claims(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    """The open claims, and the settings of brokers and topics as they would be without them."""
+    claims = open_claims(cluster, deadline)
+    seen = ObservedStates({CLAIMS.name: {"claims": claims}}, {})
+    if UNCLAIMED.name in names:
+        settings = throttle_settings(cluster, cluster.brokers, cluster.topic_ids, deadline)
+        for one in reversed(claims):
+            settings = one.claim.restored(settings)
+        seen.states[UNCLAIMED.name] = {"settings": settings}
+    return seen
+
+
+def claims_in(snapshot: Snapshot) -> list[OpenClaim]:
+    return list((snapshot.states.get(CLAIMS) or {}).get("claims", ()))
+
+
+def unclaimed_settings(snapshot: Snapshot) -> ThrottleSettings:
+    return dict((snapshot.states.get(UNCLAIMED) or {}).get("settings", {}))
+
+
+def restoration(claims: Iterable[OpenClaim]) -> Plan:
+    """The steps that put back what these plans have set. Undoing one does not bring a forgotten throttle back."""
+    changes, steps = [], []
+    for claim, _, _ in claims:
+        lift = Undo(RESTORE_THROTTLES, f"remove the throttles of plan {claim.plan_id}", {"claim": claim._asdict()})
+        changes.append(Change(claim.resource, {}, {}))
+        steps.append(Step(*lift, (claim.resource,), lift))
+    return Plan("", tuple(changes), tuple(steps))

@@ -1,0 +1,62 @@
+"""How fast replicas move, and which gates may stop them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final, NamedTuple
+
+from logctl.admin.configs.amounts import is_small_rate, size_bytes, small_rate_warning
+from logctl.errors import UsageError
+
+GATES: Final = ("under-replicated", "moving", "racks", "disk", "broker-down", "min-isr", "slow-throttle")
+ONLY_WARNED: Final = frozenset(GATES) - {"slow-throttle"}
+"""By commands other than `reassign`: scripts use them on clusters that are not well."""
+AUTO_START_BYTES_PER_S: Final = 10 << 20
+_FASTEST_BYTES_PER_S: Final = 1 << 62
+
+
+class MoveLimits(NamedTuple):
+    """`bytes_per_s`: what each broker may send, and take, for the move; `adapts`: that is only the beginning. `at_once`
+    and `per_broker`: how many partitions move at the same time. None: no limit. `allowed`: gates that only warn."""
+
+    bytes_per_s: int | None = None
+    at_once: int | None = None
+    per_broker: int | None = None
+    adapts: bool = False
+    allowed: Collection[str] = ONLY_WARNED
+
+    def check(self) -> None:
+        """Raises UsageError."""
+        if any(limit is not None and limit <= 0 for limit in (self.at_once, self.per_broker)):
+            raise UsageError("at least one partition has to move at a time")
+        check_gates(self.allowed)
+
+    def warnings(self) -> tuple[str, ...]:
+        rate = self.bytes_per_s
+        return (small_rate_warning("--throttle", rate, "the move"),) if rate is not None and is_small_rate(rate) else ()
+
+
+def check_gates(names: Collection[str]) -> None:
+    for name in names:
+        if name not in GATES:
+            raise UsageError(f"--allow {name}: there is no such gate", f"there are {', '.join(GATES)}")
+
+
+def parse_rate(text: str) -> int:
+    """'50MiB' in bytes a second. Raises UsageError."""
+    rate = size_bytes(text.removesuffix("/s"))
+    if rate is None or rate > _FASTEST_BYTES_PER_S:
+        raise UsageError(f"--throttle {text}: this is not a rate", "write it as 50MiB, in bytes a second")
+    if rate < 1:
+        raise UsageError("the throttle must be more than 0", "write it as 50MiB")
+    return int(rate)
+
+
+def pace_of(
+    throttle: str | None, batch: int | None, per_broker: int | None = None, allowed: Collection[str] = ONLY_WARNED
+) -> MoveLimits:
+    """`throttle`: a rate, 'auto' or 'none'. Raises UsageError."""
+    limits = MoveLimits(None, batch, per_broker, throttle == "auto", allowed)
+    if throttle is None or throttle == "none":
+        return limits
+    return limits._replace(bytes_per_s=AUTO_START_BYTES_PER_S if limits.adapts else parse_rate(throttle))

@@ -1,0 +1,215 @@
+"""Moves replicas between the log directories of their broker (AlterReplicaLogDirs, KIP-113).
+
+A replica is looked at as `replica-dir orders:3@1`, with the directory that serves it; a copy in the making does not
+count.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
+from logctl.admin.balance.planner import balance
+from logctl.admin.changes.executor import Event, Outcomes, Progressed
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
+from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, Wants
+from logctl.admin.cluster.capabilities import need
+from logctl.admin.cluster.deadline import Backoff, Deadline
+from logctl.admin.cluster.positions import Place
+from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.admin.listings.units import size_text
+from logctl.admin.moves.estimate import CopyHistory
+from logctl.admin.moves.facts import DISKS, RESERVE_PERCENT, MoveFacts, facts_of, is_open, room_of
+from logctl.admin.moves.gates import ClosedGate, pass_gates
+from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
+from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, restoration, unclaimed_settings
+from logctl.admin.moves.limits import check_gates
+from logctl.admin.moves.owned_throttles import claim_of, throttled
+from logctl.admin.moves.reassignments import TargetReplicas, by_topic
+from logctl.admin.moves.throttles import LOG_DIR_RATE
+from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
+from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.wire.messages.alter_replica_log_dirs import (
+    AlterReplicaLogDir,
+    AlterReplicaLogDirsRequest,
+    AlterReplicaLogDirTopic,
+)
+
+Paths = Mapping[Place, str]
+
+
+class MoveBetweenLogDirs(NamedTuple):
+    """Move the broker's replicas of `places` to the directory `to`; without these, level its directories by bytes."""
+
+    broker: int
+    places: Mapping[str, tuple[int, ...] | None]
+    to: str | None
+    bytes_per_s: int | None
+    allowed: Collection[str]
+
+    def check(self) -> None:
+        check_gates(self.allowed)
+        if bool(self.places) != bool(self.to):
+            raise UsageError("partitions and --to go together", "leave out both to level the directories")
+
+    def wants(self) -> Wants:
+        return Wants(tuple(self.places), near=True, looks=(DISKS, CLAIMS, *([UNCLAIMED] if self.bytes_per_s else [])))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        refuse_unknown(self.broker, snapshot)
+        facts, others = facts_of(snapshot), claims_in(snapshot)
+        log_dirs = [one for one in facts.log_dirs if one.broker == self.broker]
+        wanted = (
+            dict.fromkeys(self._held(snapshot), self.to) if self.to else _levelled(log_dirs, "disk" in self.allowed)
+        )
+        plan = _plan(self.broker, wanted, facts, self.allowed)
+        if self.bytes_per_s is not None and plan.steps:
+            claim = claim_of(unclaimed_settings(snapshot), wanted, [self.broker], self.bytes_per_s, [LOG_DIR_RATE])
+            plan = throttled(plan, claim, replaces=bool(others))
+        title = f"move replicas between the log directories of broker {self.broker}"
+        plan = joined_plans(title, (restoration(one for one in others if one.is_left_over), plan), snapshot.cluster_id)
+        return plan if plan.steps else plan._replace(notes=(f"no replica of broker {self.broker} has to move",))
+
+    def _held(self, snapshot: Snapshot) -> list[Place]:
+        held = [one.place for one in chosen_partitions(snapshot, self.places) if self.broker in one.partition.replicas]
+        if not held:
+            raise OperationFailed(f"broker {self.broker} has none of these partitions", "see `logctl logdir describe`")
+        return held
+
+
+def _levelled(log_dirs: Sequence[BrokerLogDir], any_disk: bool) -> Paths:
+    """Directories are the planner's brokers here; cordoned ones are drained."""
+    usable = dict(enumerate(one for one in log_dirs if one.failure is None))
+    if all(one.cordoned for one in usable.values()):
+        raise OperationFailed("the broker reports no log directory that takes replicas", "see `logctl logdir list`")
+    partitions = [
+        PlacedPartition((replica.topic, replica.partition), (number,), replica.size_bytes)
+        for number, one in usable.items()
+        for replica in one.replicas
+        if not replica.is_future
+    ]
+    room = {number: free for number, one in usable.items() if (free := room_of(one)) is not None and not any_disk}
+    cordoned = frozenset(number for number, one in usable.items() if one.cordoned)
+    found = balance(partitions, BalanceGoal(dict.fromkeys(usable), "bytes", drain=cordoned, room_bytes=room))
+    return {place: usable[number].path for place, (number,) in found.moved.items()}
+
+
+def moves_in_file(targets: Iterable[TargetReplicas], facts: MoveFacts, allowed: Collection[str]) -> Plan:
+    """The steps for the `log_dirs` of a reassignment, once its replicas are on their brokers."""
+    wanted: dict[int, dict[Place, str]] = {}
+    for target in targets:
+        for broker, path in zip(target.replicas, target.log_dirs, strict=False):
+            if path != "any":
+                wanted.setdefault(broker, {})[target.place] = path
+    return joined_plans("", [_plan(broker, paths, facts, allowed) for broker, paths in sorted(wanted.items())], None)
+
+
+def _plan(broker: int, wanted: Paths, facts: MoveFacts, allowed: Collection[str]) -> Plan:
+    log_dirs = [one for one in facts.log_dirs if one.broker == broker]
+    now = _paths(log_dirs)
+    wanted = {place: path for place, path in sorted(wanted.items()) if now.get(place) != path}
+    if not wanted:
+        return Plan("")
+    warnings = pass_gates(_without_room(broker, wanted, log_dirs, facts), allowed)
+    changes = tuple(
+        Change(_resource(place, broker), {"path": now[place]} if place in now else {}, {"path": path})
+        for place, path in wanted.items()
+    )
+    what = f"move {listed(map(place_text, wanted))} on broker {broker}"
+    back = {"broker": broker, "replicas": [[*place, now.get(place, path)] for place, path in wanted.items()]}
+    step = Step(
+        "replica-dir.move",
+        f"{what} to {listed(sorted(set(wanted.values())))}",
+        {"broker": broker, "replicas": [[*place, path] for place, path in wanted.items()]},
+        Risk.DISRUPTIVE,
+        tuple(change.resource for change in changes),
+        Undo("replica-dir.move", f"{what} back", back, Risk.DISRUPTIVE),
+    )
+    return Plan("", changes, (step,), warnings=warnings)
+
+
+def _without_room(broker: int, wanted: Paths, log_dirs: Sequence[BrokerLogDir], facts: MoveFacts) -> list[ClosedGate]:
+    """Raises OperationFailed for a directory that takes no replicas."""
+    room, needed = {one.path: room_of(one) for one in log_dirs if is_open(one)}, Counter[str]()
+    for place, path in wanted.items():
+        if path not in room:
+            hint = f"these do: {', '.join(room) or 'none'}"
+            raise OperationFailed(f"{path} is no log directory of broker {broker} that takes replicas", hint)
+        needed[path] += facts.sizes.get(place, 0)
+    return [
+        ClosedGate("disk", f"with {RESERVE_PERCENT}% of it kept free, {path} has no room for {size_text(size)}")
+        for path, size in needed.items()
+        if (free := room[path]) is not None and size > max(free, 0)
+    ]
+
+
+def _resource(place: Place, broker: int) -> Resource:
+    return Resource("replica-dir", f"{place_text(place)}@{broker}")
+
+
+def _paths(log_dirs: Iterable[BrokerLogDir], *, future: bool = False) -> Paths:
+    every = ((replica, one.path) for one in log_dirs for replica in one.replicas)
+    return {(replica.topic, replica.partition): path for replica, path in every if replica.is_future == future}
+
+
+def observe_replica_dirs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    by_broker: dict[int, list[Place]] = {}
+    for partition, _, broker_id in (name.rpartition("@") for name in names):
+        by_broker.setdefault(int(broker_id), []).append(parse_place(partition))
+    seen = ObservedStates({}, {})
+    for broker, places in by_broker.items():
+        log_dirs = describe_log_dirs(cluster, deadline, [broker], by_topic(places)).found
+        now, copies = _paths(log_dirs), _paths(log_dirs, future=True)
+        for place in places:
+            seen.states[_resource(place, broker).name] = {"path": now.get(place), IN_PROGRESS: place in copies}
+    return seen
+
+
+def move(
+    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+) -> Outcomes | Generator[Event, None, Outcomes]:
+    """Kafka cannot rehearse it."""
+    need(cluster, "AlterReplicaLogDirs", deadline)
+    wanted = {(str(topic), int(number)): str(path) for topic, number, path in arguments["replicas"]}
+    return {} if dry else _moving(cluster, int(arguments["broker"]), wanted, deadline)
+
+
+def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> Generator[Event, None, Outcomes]:
+    request = AlterReplicaLogDirsRequest(dirs=[])
+    for path in sorted(set(wanted.values())):
+        topics = by_topic(place for place in wanted if wanted[place] == path)
+        request.dirs.append(AlterReplicaLogDir(path, [AlterReplicaLogDirTopic(*one) for one in topics.items()]))
+    results = cluster.client.ask(cluster.address(broker), request, deadline).results
+    codes = {(topic.topic_name, one.partition_index): one.error_code for topic in results for one in topic.partitions}
+    refused = {place: refusal(f"cannot move {place_text(place)}", code) for place, code in codes.items() if code}
+    yield from _wait(cluster, broker, {place: wanted[place] for place in wanted if place not in refused}, deadline)
+    return {_resource(place, broker): refused.get(place) for place in wanted}
+
+
+def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> Generator[Event, None, None]:
+    """The deadline counts while no byte arrives."""
+    backoff, history, last = Backoff(), CopyHistory(), Progressed("replica", 0, len(wanted))
+    while last.done < len(wanted):
+        backoff.pause(deadline)
+        if deadline.expired:
+            raise DeadlineExceeded(f"no progress for {deadline.timeout_s:g} s", "see `logctl logdir describe`")
+        try:
+            found = describe_log_dirs(cluster, deadline, [broker], by_topic(wanted))
+        except (Unreachable, DeadlineExceeded):
+            continue
+        there = [one for log_dir, one in found.replicas() if wanted.get((one.topic, one.partition)) == log_dir.path]
+        done, copied = sum(not one.is_future for one in there), sum(one.size_bytes for one in there)
+        total = sum(one.size_bytes for _, one in found.replicas() if not one.is_future)
+        if (done, copied) != (last.done, last.done_bytes):
+            deadline.renew()
+        history.add(time.monotonic(), copied, total)
+        left = history.time_left()
+        last = Progressed("replica", done, len(wanted), copied, total, left.likely_s if left else None)
+        yield last._replace(stuck=history.stuck)
+
+
+ACTIONS: Final = {"move": move}

@@ -1,0 +1,85 @@
+"""A planned reassignment as front ends show it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Annotated, Any, TypedDict
+
+from logctl.admin.listings.cells import counted
+from logctl.admin.listings.columns import Column, plain
+from logctl.admin.listings.listing import Listing, Nested, OfCluster
+from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
+
+
+class BrokerBeforeAfter(TypedDict):
+    id: int
+    rack: str | None
+    replicas_before: int
+    replicas_after: int
+    leaders_before: Annotated[int, "partitions of which it is the preferred leader"]
+    leaders_after: int
+    bytes_before: int
+    bytes_after: int
+
+
+class ListedGate(TypedDict):
+    gate: Annotated[str, "its name for --allow"]
+    sentence: str
+
+
+class ListedReassignmentPlan(TypedDict):
+    name: Annotated[str, "the goal"]
+    partitions: Annotated[int, "how many change"]
+    copied_bytes: int
+    least_bytes: Annotated[int | None, "what any plan must copy that comes as near to the goal; null for a file"]
+    leader_changes: Annotated[int, "partitions that get another preferred leader"]
+    waves: int
+    throttle_bytes_per_second: int | None
+    duration_ms: Annotated[int | None, "at the throttle, with what is written meanwhile"]
+    gates: Annotated[list[ListedGate], "what would keep it from being executed"]
+    risks: list[str]
+    brokers: list[BrokerBeforeAfter]
+
+
+def _totals(plan: Mapping[str, Any]) -> list[str]:
+    risks = [f"risk: {risk}" for risk in plan["risks"]]
+    if not plan["partitions"]:
+        return [f"{plan['name']}: nothing to move", *risks]
+    least = "" if plan["least_bytes"] is None else f"; no plan can copy less than {size_text(plan['least_bytes'])}"
+    work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
+    if plan["duration_ms"]:
+        work += f", about {duration_text(plan['duration_ms'])} at {rate_text(plan['throttle_bytes_per_second'])}"
+    copied = f"copies {size_text(plan['copied_bytes'])}{least}"
+    return [f"{plan['name']}: {counted(plan['partitions'], 'partition')} in {work}", copied, *risks]
+
+
+def _headline(plan: Mapping[str, Any]) -> str:
+    gates = (f"gate {one['gate']}: {one['sentence']}" for one in plan["gates"])
+    return "".join(f"{neutral(line)}\n" for line in (*_totals(plan), *gates))
+
+
+def _change(field: str, text: Callable[[int], str]) -> Column:
+    def cell(broker: Mapping[str, Any]) -> str:
+        return f"{text(broker[f'{field}_before'])} -> {text(broker[f'{field}_after'])}"
+
+    return Column(field.upper(), cell, number=True, value=lambda broker: broker[f"{field}_after"])
+
+
+_CHANGES = _change("replicas", count_text), _change("leaders", count_text), _change("bytes", size_text)
+PLANNED = Listing(
+    "plans",
+    ListedReassignmentPlan,
+    (plain("BROKER", "id", number=True), plain("RACK", "rack"), *_CHANGES),
+    Nested("brokers", "PLAN", _headline),
+    OfCluster,
+)
+
+
+def summary_lines(plan: ListedReassignmentPlan) -> tuple[str, ...]:
+    """The same for the preview of a change."""
+    brokers = (
+        f"  broker {broker['id']}: {', '.join(f'{one.title.lower()} {one.cell(broker)}' for one in _CHANGES)}"
+        for broker in plan["brokers"]
+    )
+    return *_totals(plan), *brokers

@@ -1,0 +1,79 @@
+"""A reassignment for a goal, or from a file or the journal, with its report."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from logctl.admin.changes.operation import Plan, joined_plans
+from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.moves.facts import WRITE_RATES
+from logctl.admin.moves.goals import MoveGoal
+from logctl.admin.moves.held import chosen_partitions
+from logctl.admin.moves.journalled import find_reassignment
+from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.log_dir_moves import moves_in_file
+from logctl.admin.moves.plan_listing import ListedReassignmentPlan, summary_lines
+from logctl.admin.moves.reassignments import TargetReplicas, by_topic
+from logctl.admin.moves.report import report_of
+from logctl.admin.moves.schedule import MoveSchedule, looks_for, schedule
+from logctl.errors import UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+
+class Reassign(NamedTuple):
+    """Reach the `goal`; without one, give partitions the replicas that are `listed`."""
+
+    goal: MoveGoal | None
+    limits: MoveLimits = MoveLimits()
+    listed: tuple[TargetReplicas, ...] = ()
+    title: str = ""
+
+    def check(self) -> None:
+        self.limits.check()
+        if self.goal is not None:
+            self.goal.check()
+
+    def wants(self) -> Wants:
+        rates = (WRITE_RATES,) if self.goal is not None and self.goal.by == "rate" else ()
+        return Wants(None, looks=(*looks_for(self.limits), *rates))
+
+    def scheduled(self, snapshot: Snapshot) -> tuple[MoveSchedule, ListedReassignmentPlan]:
+        """Closed gates are reported here, and refuse in `plan`."""
+        for failure in snapshot.failures.values():
+            raise failure
+        if self.goal is None:
+            chosen_partitions(snapshot, by_topic(target.place for target in self.listed))
+            found = schedule(self.listed, snapshot, self.limits)
+            return found, report_of(self.title, found, None)
+        targets, planned = self.goal.targets(snapshot)
+        found = schedule(targets, snapshot, self.limits)
+        return found, report_of(self.goal.title, found, planned)
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        found, report = self.scheduled(snapshot)
+        parts = found.plan(report["name"], elects=True), moves_in_file(self.listed, found.facts, self.limits.allowed)
+        plan = joined_plans(report["name"], parts, snapshot.cluster_id)
+        if not plan.steps:
+            return plan._replace(notes=(f"{plan.title}: no replica has to move",), warnings=tuple(report["risks"]))
+        return plan._replace(summary=summary_lines(report) if found.waves else ())
+
+
+class RollBack(NamedTuple):
+    """Give partitions the replicas that they had before the reassignment in a file, or with that id in the journal."""
+
+    source: str
+    limits: MoveLimits
+
+    def check(self) -> None:
+        self.limits.check()
+
+    def resolve(self, session: Session) -> Reassign:
+        name, targets, record = find_reassignment(self.source, session.cluster, session.deadline)
+        if record is not None:
+            record.refuse_unsettled("rolled back")
+        if not all(target.origin for target in targets):
+            raise UsageError(f"{name} does not say where the replicas were", "name its run: `logctl reassign list`")
+        back = tuple(TargetReplicas(target.place, target.origin, target.replicas) for target in targets)
+        return Reassign(None, self.limits, back, f"roll back {name}")

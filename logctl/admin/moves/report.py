@@ -1,0 +1,75 @@
+"""What a schedule of moves amounts to: bytes, leaders, waves, time, risks, and each broker before and after."""
+
+from __future__ import annotations
+
+from collections import Counter
+from math import isfinite
+
+from logctl.admin.balance.planner import BalancedReplicas
+from logctl.admin.balance.waves import duration_s
+from logctl.admin.listings.units import size_text
+from logctl.admin.moves.held import listed
+from logctl.admin.moves.plan_listing import BrokerBeforeAfter, ListedReassignmentPlan
+from logctl.admin.moves.schedule import MoveSchedule
+from logctl.admin.topics.partitions import place_text
+
+
+def report_of(title: str, schedule: MoveSchedule, planned: BalancedReplicas | None) -> ListedReassignmentPlan:
+    """`planned`: where the planner has chosen the moves."""
+    moves, rate = schedule.moves, schedule.limits.bytes_per_s
+    takes_s = sum(duration_s(wave, rate) for wave in schedule.waves) if rate else None
+    return {
+        "name": title,
+        "partitions": len(moves),
+        "copied_bytes": sum(move.copied_bytes for move in moves),
+        "least_bytes": None if planned is None else planned.least_bytes,
+        "leader_changes": sum(move.before[0] != move.after[0] for move in moves),
+        "waves": len(schedule.waves),
+        "throttle_bytes_per_second": rate,
+        "duration_ms": round(takes_s * 1000) if takes_s is not None and isfinite(takes_s) else None,
+        "gates": [{"gate": one.gate, "sentence": one.sentence} for one in schedule.closed],
+        "risks": _risks(schedule, planned),
+        "brokers": _brokers(schedule),
+    }
+
+
+def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str]:
+    risks, copying = [], {move.place: move for move in schedule.moves if move.adding}
+    if planned is not None and not planned.reached:
+        risks.append("no plan was found with every broker within the tolerance: sizes, racks, disks or pins limit it")
+    if unsized := [place_text(place) for place in copying if place not in schedule.facts.sizes]:
+        risks.append(f"no size is reported of {listed(unsized)}: they count as empty")
+    alone = [
+        place_text(one.place) for one in schedule.partitions if one.place in copying and len(one.partition.isr) < 2
+    ]
+    if alone:
+        risks.append(f"there is one replica in sync to copy from for {listed(alone)}")
+    if schedule.limits.bytes_per_s is None and (copied := sum(move.copied_bytes for move in copying.values())):
+        risks.append(f"{size_text(copied)} are copied without a throttle")
+    return risks
+
+
+def _brokers(schedule: MoveSchedule) -> list[BrokerBeforeAfter]:
+    after = {move.place: move.after for move in schedule.moves}
+    replicas, leaders, sizes = (Counter[tuple[int, str]]() for _ in range(3))
+    for one in schedule.partitions:
+        size = schedule.facts.sizes.get(one.place, 0)
+        for when, brokers in (("before", one.settled), ("after", after.get(one.place, one.target))):
+            leaders[brokers[0], when] += 1
+            for broker in brokers:
+                replicas[broker, when] += 1
+                sizes[broker, when] += size
+    running = schedule.snapshot.brokers
+    return [
+        {
+            "id": broker,
+            "rack": running[broker].rack if broker in running else None,
+            "replicas_before": replicas[broker, "before"],
+            "replicas_after": replicas[broker, "after"],
+            "leaders_before": leaders[broker, "before"],
+            "leaders_after": leaders[broker, "after"],
+            "bytes_before": sizes[broker, "before"],
+            "bytes_after": sizes[broker, "after"],
+        }
+        for broker in sorted({*running, *(broker for broker, _ in replicas)})
+    ]

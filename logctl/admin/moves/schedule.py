@@ -1,0 +1,146 @@
+"""From the replicas that partitions shall have to the steps of a plan. Every command that moves replicas ends here."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import accumulate
+from typing import Any, NamedTuple
+
+from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages, waves
+from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
+from logctl.admin.changes.snapshot import Resource, Snapshot
+from logctl.admin.moves import gates
+from logctl.admin.moves.auto_throttle import lowest_rate
+from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, MoveFacts, facts_of, room_bytes
+from logctl.admin.moves.gates import ClosedGate
+from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless
+from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, restoration, unclaimed_settings
+from logctl.admin.moves.limits import MoveLimits
+from logctl.admin.moves.owned_throttles import ThrottleClaim, claim_of, throttled
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, held
+from logctl.admin.moves.throttles import RATES
+from logctl.admin.topics.partitions import place_text
+from logctl.errors import OperationFailed, StalePlan
+
+
+def looks_for(limits: MoveLimits) -> tuple[Resource, ...]:
+    """What the snapshot for `schedule` must have."""
+    return MOVES, DISKS, MIN_ISR, CLAIMS, *(() if limits.bytes_per_s is None else (WRITE_RATES, UNCLAIMED))
+
+
+def wave_sentence(wave: Wave) -> str:
+    names = listed(place_text(move.place) for move in wave)
+    brokers = sorted({broker for move in wave for broker in move.after})
+    return f"move {names} to broker{'s' * (len(brokers) > 1)} {listed(map(str, brokers))}"
+
+
+class MoveSchedule(NamedTuple):
+    """`partitions`: all of the snapshot. `closed`: what the gates have found."""
+
+    snapshot: Snapshot
+    facts: MoveFacts
+    limits: MoveLimits
+    partitions: Sequence[HeldPartition]
+    waves: Sequence[Wave]
+    closed: Sequence[ClosedGate]
+
+    @property
+    def moves(self) -> Wave:
+        return [move for wave in self.waves for move in wave]
+
+    def plan(self, title: str, sentence: Callable[[Wave], str] = wave_sentence, *, elects: bool = False) -> Plan:
+        """Throttles that earlier runs have left go first. Raises Declined for a gate that is closed."""
+        warnings = (*gates.pass_gates(self.closed, self.limits.allowed), *self.limits.warnings())
+        changes = tuple(
+            Change(held(move.place), {"brokers": sorted(move.before)}, {"brokers": sorted(move.after)})
+            for move in sorted(self.moves)
+        )
+        claim, others = self._claim(), claims_in(self.snapshot)
+        options: dict[str, Any] = {"checks_room": "disk" not in self.limits.allowed, "elects": elects}
+        if claim is not None:
+            options["throttle"] = {"bytes_per_s": claim.bytes_per_s, "adapts": claim.adapts, "rates": claim.rates}
+        steps = self._steps(sentence, {name: value for name, value in options.items() if value})
+        plan = Plan(title, changes, tuple(steps), warnings=warnings)
+        if claim is not None:
+            plan = throttled(plan, claim, replaces=bool(others))
+        moved = {move.place for move in self.moves}
+        taken_over = [one for one in others if not one.is_running and not moved.isdisjoint(one.claim.places)]
+        first = restoration(one for one in others if one.is_left_over)
+        last = restoration(one for one in taken_over if one.is_needed)
+        return joined_plans(title, (first, plan, last), self.snapshot.cluster_id)
+
+    def _claim(self) -> ThrottleClaim | None:
+        copying, rate = [move for move in self.moves if move.adding], self.limits.bytes_per_s
+        if rate is None or not copying:
+            return None
+        if self.limits.adapts:
+            rate = max(rate, lowest_rate(max(map(ingress_bytes_per_s, self.waves))))
+        brokers = {broker for move in copying for broker in (*move.before, *move.after)} & self.snapshot.brokers.keys()
+        before = unclaimed_settings(self.snapshot)
+        claim = claim_of(before, [move.place for move in self.moves], sorted(brokers), rate, RATES)
+        return claim._replace(adapts=self.limits.adapts)
+
+    def _steps(self, sentence: Callable[[Wave], str], options: dict[str, Any]) -> Iterator[Step]:
+        copied = [*accumulate(sum(move.copied_bytes for move in wave) for wave in self.waves)]
+        busiest = [*accumulate(map(busiest_bytes, self.waves))]
+        for number, wave in enumerate(self.waves):
+            forth = arguments_of(TargetReplicas(move.place, move.after) for move in wave) | options
+            back = arguments_of(TargetReplicas(move.place, move.before) for move in wave) | options
+            if copied[number] < copied[-1]:
+                forth["later"] = [copied[-1] - copied[number], busiest[-1] - busiest[number]]
+            names = listed(place_text(move.place) for move in wave)
+            undo = Undo("replicas.move", f"move {names} back", back, Risk.DISRUPTIVE)
+            about = tuple(held(move.place) for move in wave)
+            yield Step("replicas.move", sentence(wave), forth, Risk.DISRUPTIVE, about, undo)
+
+
+def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: MoveLimits) -> MoveSchedule:
+    """Partitions that are where they shall be are left out; those on their way there are waited for. Raises Declined,
+    OperationFailed, StalePlan."""
+    facts, moving = facts_of(snapshot), snapshot.states.get(MOVES) or {}
+    partitions = every_partition(snapshot, moving)
+    wanted = {target.place: target for target in targets}
+    named = [one for one in partitions if one.place in wanted]
+    changing = [one for one in named if one.is_moving or one.target != wanted[one.place].replicas]
+    refuse_leaderless(changing)
+    moves = [_move(one, wanted[one.place], snapshot, facts) for one in changing]
+    staged, without_room = stages(moves, room_bytes(facts.log_dirs))
+    if "disk" in limits.allowed or without_room:
+        staged = stages(moves, {})[0]
+    found = [wave for stage in staged for wave in waves(stage, limits.per_broker, limits.at_once)]
+    closed = [
+        *gates.health_gates(partitions, moves, snapshot.brokers),
+        *_other_runs(snapshot, moving.keys() - {place_text(place) for place in wanted}),
+        *gates.cancel_gates([one for one in changing if _is_superseded(one, wanted[one.place])], snapshot.brokers),
+        *gates.rack_gates(moves, {one.node_id: one.rack for one in snapshot.brokers.values()}),
+        *gates.min_isr_gate(moves, facts.min_isr),
+        *gates.disk_gate(without_room),
+        *gates.throttle_gate(found, limits),
+    ]
+    return MoveSchedule(snapshot, facts, limits, partitions, found, closed if moves else [])
+
+
+def _is_superseded(one: HeldPartition, target: TargetReplicas) -> bool:
+    """Its running reassignment has to be cancelled."""
+    return not {*one.settled, *target.replicas}.issuperset(one.target)
+
+
+def _other_runs(snapshot: Snapshot, other_partitions: Iterable[str]) -> Iterator[ClosedGate]:
+    if names := listed(sorted(other_partitions)):
+        yield ClosedGate("moving", f"another reassignment is running: {names}")
+    elif running := [one.claim.plan_id for one in claims_in(snapshot) if one.is_running]:
+        yield ClosedGate("moving", f"another process carries out plan {running[0]}")
+
+
+def _move(one: HeldPartition, target: TargetReplicas, snapshot: Snapshot, facts: MoveFacts) -> ReplicaMove:
+    if target.origin and set(one.target) not in (set(target.origin), set(target.replicas)):
+        was, now = (",".join(map(str, replicas)) for replicas in (target.origin, one.target))
+        raise StalePlan(f"{place_text(one.place)} was expected on brokers {was}, and is on {now}", "plan it again")
+    assert one.partition.leader is not None
+    size, rate = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)
+    move = ReplicaMove(one.place, one.settled, target.replicas, one.partition.leader, size, rate)
+    for broker in move.adding:
+        if broker not in snapshot.brokers:
+            there = ", ".join(map(str, sorted(snapshot.brokers)))
+            raise OperationFailed(f"no broker {broker} is running", f"there are {there}")
+    return move

@@ -1,0 +1,138 @@
+"""How far a reassignment is, and which throttles are set.
+
+The cluster reports only the wave that is moving. Earlier and later waves are known from a file or the journal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from logctl.admin.balance.waves import ReplicaMove, busiest_bytes
+from logctl.admin.changes.executor import Progressed
+from logctl.admin.changes.history import INTERRUPTED, RUNNING, UNKNOWN
+from logctl.admin.changes.outcomes import progress_text
+from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.routing import Cluster
+from logctl.admin.moves import move_listing
+from logctl.admin.moves.held import listed
+from logctl.admin.moves.journalled import NamedReassignment, reassignments_of, targets_of
+from logctl.admin.moves.leftovers import open_claims
+from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
+from logctl.admin.moves.move_listing import ListedProgress, ListedThrottle
+from logctl.admin.moves.reassignments import TargetReplicas, by_topic, partitions_now
+from logctl.admin.moves.throttles import replication_throttles, throttle_settings
+from logctl.admin.topics.logdirs import leader_sizes
+from logctl.admin.topics.partitions import place_text
+
+_SAMPLE_S: Final = 2.0
+_WHOLE_CLUSTER: Final = NamedReassignment("cluster", (), None)
+
+
+def current_reassignment(cluster: Cluster, deadline: Deadline) -> NamedReassignment:
+    """The last one of the journal if that has not ended; otherwise whatever is moving."""
+    for last in reassignments_of(cluster, deadline)[-1:]:
+        if last.state in (RUNNING, INTERRUPTED, UNKNOWN):
+            return NamedReassignment(f"plan {last.plan_id}", targets_of(last), last)
+    return _WHOLE_CLUSTER
+
+
+class ReassignmentStatus:
+    """`with_others`: partitions that are moving count even if they are not of this reassignment."""
+
+    def __init__(self, reassignment: NamedReassignment, *, with_others: bool) -> None:
+        self._name, self._targets, _ = reassignment
+        self._places = None if with_others else [target.place for target in self._targets]
+        self._monitor = MoveMonitor()
+
+    def sample(self, cluster: Cluster, deadline: Deadline) -> None:
+        """Look and wait, so that the next look has rates."""
+        if self._monitor.look(cluster, deadline, self._places).moves:
+            deadline.extend(_SAMPLE_S)
+            deadline.pause(_SAMPLE_S)
+
+    def look(self, cluster: Cluster, deadline: Deadline) -> ListedProgress:
+        seen = self._monitor.look(cluster, deadline, self._places)
+        moving = {one.rest.place for one in seen.moves}
+        arrived, waiting, differing = _resting(
+            cluster, [one for one in self._targets if one.place not in moving], deadline
+        )
+        done_bytes, later_bytes = (sum(move.copied_bytes for move in moves) for moves in (arrived, waiting))
+        left = seen.left_with(later_bytes, busiest_bytes(waiting))
+        likely_ms, least_ms, most_ms = (None,) * 3 if left is None else (round(seconds * 1000) for seconds in left)
+        topics = () if moving else by_topic(target.place for target in self._targets)
+        return {
+            "name": self._name,
+            "state": _state(seen, waiting, differing),
+            "partitions": len(moving) + len(arrived) + len(waiting) + len(differing),
+            "arrived": len(arrived),
+            "waiting": [place_text(move.place) for move in waiting],
+            "differing": differing,
+            "copied_bytes": done_bytes + sum(one.copied_bytes or 0 for one in seen.moves),
+            "total_bytes": done_bytes + sum(one.total_bytes or 0 for one in seen.moves) + later_bytes,
+            "bytes_per_second": seen.bytes_per_s,
+            "left_ms": likely_ms,
+            "left_least_ms": least_ms,
+            "left_most_ms": most_ms,
+            "throttle_bytes_per_second": seen.throttle_bytes_per_s,
+            "stuck": seen.stuck or None,
+            "throttled_topics": sorted(replication_throttles(cluster, topics, deadline).topics) if topics else [],
+            "moves": [move_listing.listed(one) for one in seen.moves],
+        }
+
+
+def _resting(
+    cluster: Cluster, targets: Sequence[TargetReplicas], deadline: Deadline
+) -> tuple[list[ReplicaMove], list[ReplicaMove], list[str]]:
+    """Partitions that do not move: arrived, waiting, and differing."""
+    found, failures = partitions_now(cluster, [target.place for target in targets], deadline)
+    for failure in failures.values():
+        raise failure
+    sizes = leader_sizes(cluster, found, deadline.at_most(deadline.timeout_s / 3))
+    arrived, waiting, differing = list[ReplicaMove](), list[ReplicaMove](), []
+    for place, replicas, origin, _ in targets:
+        now = found[place].replicas if place in found else ()
+        # Both sets at once: its wave has begun or ended since the reassignments were listed.
+        if now and (now == replicas or set(now) in (set(origin or now), {*origin, *replicas})):
+            move = ReplicaMove(place, origin or now, replicas, cluster.leaders[place].node_id, sizes.get(place, 0))
+            (arrived if now == replicas else waiting).append(move)
+        else:
+            differing.append(place_text(place))
+    return arrived, waiting, differing
+
+
+def _state(seen: RunningMoves, waiting: Sequence[object], differing: Sequence[object]) -> str:
+    if seen.moves:
+        return "stuck" if seen.stuck else "moving"
+    return "differs" if differing else "unfinished" if waiting else "done"
+
+
+def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
+    """A ListedProgress in words."""
+    progress = Progressed("partition", item["arrived"], item["partitions"], item["copied_bytes"], item["total_bytes"])
+    if item["left_ms"] is not None:
+        span_s = item["left_least_ms"] / 1000, item["left_most_ms"] / 1000
+        progress = progress._replace(left_s=item["left_ms"] / 1000, left_range_s=span_s)
+    yield f"{item['name']}: {item['state']}, {progress_text(progress)}" if progress.total else "no partition is moving"
+    if item["stuck"]:
+        yield f"reason: {item['stuck']}"
+    if item["state"] == "unfinished":
+        yield f"not begun: {listed(item['waiting'])}; if it was interrupted: `logctl audit resume`"
+    if item["differing"]:
+        yield f"deleted, or on other brokers than planned: {listed(item['differing'])}"
+    if item["throttled_topics"]:
+        yield f"still throttled: {listed(item['throttled_topics'])}; see `logctl reassign throttle show`"
+
+
+def listed_throttles(cluster: Cluster, deadline: Deadline) -> Iterator[ListedThrottle]:
+    topics = [topic.name for topic in cluster.refresh(deadline, None).topics]
+    now = throttle_settings(cluster, cluster.brokers, topics, deadline)
+    claims = [(one, one.claim.restored(now)) for one in open_claims(cluster, deadline)]
+    for name, rate in replication_throttles(cluster, (), deadline).every_broker.items():
+        yield {"name": "all brokers", "setting": name, "value": str(rate), "plan_id": None, "left_over": False}
+    for entity, values in now.items():
+        for name, text in values.items():
+            if text:
+                owner = next((one for one, without in reversed(claims) if without[entity][name] != text), None)
+                plan_id, left_over = (owner.claim.plan_id, owner.is_left_over) if owner else (None, False)
+                yield {"name": str(entity), "setting": name, "value": text, "plan_id": plan_id, "left_over": left_over}

@@ -1,0 +1,207 @@
+"""The step that moves replicas: one wave, from its throttle until the new replicas are in sync.
+
+Theory of operation
+-------------------
+The cluster carries out a reassignment once it has accepted it, and does not need the client any more. So the step only
+waits; after an interruption or a timeout it is resumed with the same request, which the cluster treats as the
+reassignment in progress. The deadline counts while no replica and no byte arrives.
+
+Arguments besides `partitions`, each optional:
+
+    throttle      see WaveThrottle; with `adapts`, see auto_throttle
+    later         bytes of the waves that follow, in all and of their busiest brokers
+    checks_room   wait until the destinations have room: brokers delete the replicas of earlier waves with a delay
+    elects        let new preferred leaders lead
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Generator, Iterator, Mapping
+from contextlib import suppress
+from typing import Any, Final
+
+from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
+from logctl.admin.changes.executor import Event, ItemFailed, Outcomes, Progressed
+from logctl.admin.cluster.capabilities import need
+from logctl.admin.cluster.deadline import Backoff, Deadline
+from logctl.admin.cluster.positions import Place
+from logctl.admin.cluster.routing import Cluster
+from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
+from logctl.admin.moves.estimate import STUCK_AFTER_S
+from logctl.admin.moves.facts import reported_log_dirs, room_bytes
+from logctl.admin.moves.gates import disk_gate
+from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
+from logctl.admin.moves.owned_throttles import WaveThrottle
+from logctl.admin.moves.reassignments import held, partitions_now, reassign, targets_in, under_way
+from logctl.admin.topics.elections import elect
+from logctl.admin.topics.logdirs import leader_sizes
+from logctl.admin.topics.partitions import place_text
+from logctl.admin.wording import counted
+from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
+
+_METADATA_LAG_S: Final = 3.0
+"""The metadata of a broker may be older than the end of a reassignment."""
+_HEARTBEATS_S: Final = 6.0
+_DELETION_DELAY_S: Final = 120.0
+"""Twice the default of log.segment.delete.delay.ms."""
+
+
+def move(
+    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+) -> Outcomes | Generator[Event, None, Outcomes]:
+    """Kafka cannot rehearse it."""
+    need(cluster, "AlterPartitionReassignments", deadline)
+    run = _WaveRun(cluster, arguments, deadline)
+    return {} if dry else run.events()
+
+
+class _WaveRun:
+    def __init__(self, cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline) -> None:
+        self._cluster = cluster
+        self._arguments = arguments
+        self._deadline = deadline
+        self._targets = targets_in(arguments)
+        self._outcomes: dict[Place, LogctlError | None] = {}
+        self._open: set[Place] = set()
+        self._ended_s: dict[Place, float] = {}
+        """Since when a partition no longer moves and has other replicas, as it does after a cancellation."""
+        self._throttle: WaveThrottle | None = None
+        self._calm: ClusterStrain | None = None
+        self._adjusted_s = time.monotonic()
+
+    def events(self) -> Generator[Event, None, Outcomes]:
+        self._cancel_superseded()
+        wave, begun = self._wave()
+        if self._arguments.get("checks_room"):
+            yield from self._wait_for_room([one for one in wave if one.place not in begun])
+        if throttle := self._arguments.get("throttle"):
+            self._throttle = WaveThrottle(self._cluster, wave, throttle)
+            self._throttle.begin(self._deadline)
+            if throttle["adapts"]:
+                self._calm = measure_strain(self._cluster, self._throttle.brokers, self._deadline)
+        self._start()
+        yield from (ItemFailed(held(place), error) for place, error in self._outcomes.items() if error is not None)
+        if self._open:
+            yield from self._wait()
+        if self._throttle is not None:
+            with suppress(OperationFailed):  # a topic was deleted; the last step of the plan sees to the others
+                self._throttle.end(self._deadline)
+        if self._arguments.get("elects"):
+            self._elect([one.place for one in wave if one.after[0] != one.leader and not self._outcomes[one.place]])
+        return {held(place): error for place, error in self._outcomes.items()}
+
+    def _cancel_superseded(self) -> None:
+        """Apache Kafka never ends a reassignment whose new target lacks a replica that it was adding. Not where no
+        original replica is in sync: the cancellation would be an unclean election."""
+        moving = under_way(self._cluster, self._targets, self._deadline)
+        superseded = [place for place, one in moving.items() if not one.adding.issubset(self._targets[place])]
+        found = partitions_now(self._cluster, superseded, self._deadline)[0] if superseded else {}
+        if safe := [place for place, one in found.items() if set(one.isr) - moving[place].adding]:
+            reassign(self._cluster, dict.fromkeys(safe), self._deadline)
+
+    def _wave(self) -> tuple[Wave, set[Place]]:
+        """The moves from where the partitions are now, and those that the cluster has begun."""
+        moving = under_way(self._cluster, self._targets, self._deadline)
+        wave = []
+        for place, one in partitions_now(self._cluster, self._targets, self._deadline)[0].items():
+            before = tuple(
+                broker for broker in one.replicas if place not in moving or broker not in moving[place].adding
+            )
+            wave.append(ReplicaMove(place, before, self._targets[place], -1 if one.leader is None else one.leader))
+        return wave, set(moving)
+
+    def _wait_for_room(self, wave: Wave) -> Iterator[Event]:
+        sizes = leader_sizes(self._cluster, [one.place for one in wave], self._deadline)
+        wave = [one._replace(size_bytes=sizes.get(one.place, 0)) for one in wave]
+        self._deadline.extend(_DELETION_DELAY_S)
+        backoff = Backoff()
+        while True:
+            fitting, never = stages(wave, room_bytes(reported_log_dirs(self._cluster, self._deadline, {})))
+            closed = next(disk_gate([*never, *(one for later in fitting[1:] for one in later)]), None)
+            if closed is None:
+                self._deadline.renew()
+                return
+            yield Progressed("partition", 0, len(self._targets), stuck=closed.sentence)
+            backoff.pause(self._deadline)
+            if self._deadline.left_s < self._deadline.timeout_s / 2:
+                raise OperationFailed(f"the wave was not begun: {closed.sentence}", "make room, or plan again")
+
+    def _start(self) -> None:
+        """The controller learns only with the broker's next heartbeat that a cordon is removed."""
+        patience, backoff = self._deadline.at_most(_HEARTBEATS_S), Backoff()
+        self._outcomes = reassign(self._cluster, self._targets, self._deadline)
+        while not patience.expired and any("cordoned" in str(error) for error in self._outcomes.values()):
+            backoff.pause(patience)
+            self._outcomes = reassign(self._cluster, self._targets, self._deadline)
+        self._open = {place for place, error in self._outcomes.items() if error is None}
+
+    def _wait(self) -> Iterator[Event]:
+        monitor, backoff, total = MoveMonitor(), Backoff(), len(self._open)
+        last = Progressed("partition", 0, total)
+        yield last
+        while self._open:
+            backoff.pause(self._deadline)
+            if self._deadline.expired:
+                raise self._no_progress(last.stuck)
+            try:
+                seen = monitor.look(self._cluster, self._deadline, self._open)
+                self._settle(self._open - {one.rest.place for one in seen.moves})
+            except (Unreachable, DeadlineExceeded):
+                continue
+            progress = self._progress(seen, total)
+            if (progress.done, progress.done_bytes) != (last.done, last.done_bytes):
+                self._deadline.renew()
+                if seen.throttle_bytes_per_s:
+                    self._deadline.extend(max(0.0, STUCK_AFTER_S - self._deadline.timeout_s))
+            self._adjust(seen)
+            last = progress
+            yield progress
+
+    def _no_progress(self, stuck: str) -> DeadlineExceeded:
+        left = f"with {counted(len(self._open), 'partition')} left to move{f': {stuck}' if stuck else ''}"
+        return DeadlineExceeded(
+            f"no progress for {self._deadline.timeout_s:g} s, {left}",
+            "the cluster goes on moving them: see `logctl reassign status`, or end it with `logctl reassign cancel`",
+        )
+
+    def _progress(self, seen: RunningMoves, total: int) -> Progressed:
+        left = seen.left_with(*self._arguments.get("later", (0, 0)))
+        sizes = seen.copied_bytes, seen.total_bytes
+        return Progressed("partition", total - len(self._open), total, *sizes)._replace(
+            left_s=left.likely_s if left else None,
+            left_range_s=(left.least_s, left.most_s) if left else None,
+            throttle_bytes_per_s=seen.throttle_bytes_per_s,
+            stuck=seen.stuck,
+        )
+
+    def _settle(self, ended: set[Place]) -> None:
+        """These do not move any more: they have arrived, were deleted, or were cancelled by another client."""
+        found = partitions_now(self._cluster, ended, self._deadline)[0] if ended else {}
+        for place in ended:
+            if place not in found or set(found[place].replicas) == set(self._targets[place]):
+                self._open.remove(place)
+            elif time.monotonic() - self._ended_s.setdefault(place, time.monotonic()) >= _METADATA_LAG_S:
+                self._outcomes[place] = OperationFailed(f"the reassignment of {place_text(place)} was cancelled")
+                self._open.remove(place)
+
+    def _adjust(self, seen: RunningMoves) -> None:
+        if self._throttle is None or self._calm is None or time.monotonic() - self._adjusted_s < ADJUST_EVERY_S:
+            return
+        self._adjusted_s = time.monotonic()
+        ingress = ingress_bytes_per_s([one.rest for one in seen.moves])
+        copying = [(one.rest, one.bytes_per_s) for one in seen.moves if one.bytes_per_s]
+        used = busiest_bytes([rest._replace(size_bytes=round(rate / len(rest.adding))) for rest, rate in copying])
+        with suppress(LogctlError):  # a broker has just gone; the rate stays until the next time
+            strain = measure_strain(self._cluster, self._throttle.brokers, self._deadline)
+            rate = next_rate(self._throttle.bytes_per_s, used + ingress, ingress, self._calm, strain)
+            if rate != self._throttle.bytes_per_s:
+                self._throttle.set_rate(rate, self._deadline)
+
+    def _elect(self, places: list[Place]) -> None:
+        """An election that is refused leaves a leader that works, so the move has not failed."""
+        if places:
+            elect(self._cluster, {"kind": "preferred", "partitions": places}, self._deadline, False)
+
+
+ACTIONS: Final = {"move": move}

@@ -1,0 +1,63 @@
+"""Time left, the automatic throttle, and what is put back of throttles."""
+
+import pytest
+
+from logctl.admin.configs.configs import Entity
+from logctl.admin.moves.auto_throttle import ClusterStrain, next_rate
+from logctl.admin.moves.estimate import CopyHistory
+from logctl.admin.moves.owned_throttles import ThrottleClaim
+
+MIB = 1 << 20
+
+
+def history(copied_per_s, written_per_s, seconds):
+    found = CopyHistory()
+    for second in range(seconds + 1):
+        found.add(second, copied_per_s * second, 1000 + written_per_s * second)
+    return found
+
+
+def test_records_that_are_written_meanwhile_count():
+    assert history(30, 10, 10).time_left() == (40, 32, 48)
+
+
+def test_a_first_burst_does_not_shorten_the_estimate():
+    assert history(250, 0, 2).time_left(by_throttle_s=50).likely_s == 50
+
+
+@pytest.mark.parametrize(("copied", "written", "reason"), [(0, 0, "nothing was copied"), (5, 9, "written faster")])
+def test_a_copy_without_an_end_is_stuck_but_not_within_the_pause_of_a_throttle(copied, written, reason):
+    assert history(copied, written, 12).stuck == ""
+    assert reason in history(copied, written, 30).stuck
+    assert history(copied, written, 30).time_left() is None
+
+
+@pytest.mark.parametrize(
+    ("used", "ingress", "strain", "rate"),
+    [
+        (18, 0, ClusterStrain(40, 1), 30),
+        (2, 0, ClusterStrain(2, 1), 20),
+        (18, 0, ClusterStrain(80, 1), 10),
+        (18, 0, ClusterStrain(2, 2), 10),
+        (18, 12, ClusterStrain(80, 2), 16),
+    ],
+    ids=["used", "not used", "slow answers", "a replica lags", "never below ingress"],
+)
+def test_the_rate_that_follows_20_mib(used, ingress, strain, rate):
+    assert next_rate(20 * MIB, used * MIB, ingress * MIB, ClusterStrain(2, 1), strain) == rate * MIB
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "restored"),
+    [
+        (None, "0:1,0:2", None),
+        (None, "", None),
+        ("*", "*", "*"),
+        ("7:1, 0:1", "7:1,0:1,0:2", "7:1, 0:1"),
+        (None, "0:1,10:2", "10:2"),
+        ("7:1", "0:1", None),
+    ],
+)
+def test_only_the_replicas_that_a_plan_has_named_are_taken_out(before, now, restored):
+    claim, topic = ThrottleClaim(1, {"a": [0]}, {}, {"a": {"replicas": before}}), Entity("topic", "a")
+    assert claim.restored({topic: {"replicas": now}}) == {topic: {"replicas": restored}}

@@ -1,0 +1,102 @@
+"""The planner beside `kafka-reassign-partitions --generate` on the same snapshots, and its speed on large clusters.
+
+    .venv/bin/python tests/bench/planner.py [--rows quality,speed]
+
+Snapshots are generated: topics of 1 to 24 partitions with three replicas, whose sizes differ by orders of magnitude
+between topics. Apache's proposals are random, so each is asked for nine times. Imbalance is the largest distance of a
+broker's bytes from the average. Time is that of the plan and its waves; memory is the peak of the process with its
+input.
+"""
+
+import argparse
+import random
+import resource
+import sys
+import time
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
+from statistics import fmean, median
+
+HERE = Path(__file__).resolve().parent
+sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
+
+from logctl.admin.balance.layout import BalanceGoal, PlacedPartition, added  # noqa: E402
+from logctl.admin.balance.planner import balance  # noqa: E402
+from logctl.admin.balance.waves import ReplicaMove, stages, waves  # noqa: E402
+
+# Partitions, brokers before, brokers after, with three racks.
+QUALITY = ((200, 5, 6, False), (200, 6, 5, False), (2000, 12, 15, True), (2000, 12, 11, False), (10_000, 30, 33, True))
+SPEED = ((100_000, 90, 100, False), (100_000, 90, 100, True), (100_000, 100, 94, True), (1_000_000, 180, 200, True))
+
+
+def cluster(count, before, after, has_racks):
+    chance, partitions = random.Random(count), []
+    while len(partitions) < count:
+        topic, size = f"topic-{len(partitions)}", chance.lognormvariate(19, 1.5)
+        for number in range(chance.choice([1, 3, 6, 12, 24])):
+            among = [chance.randrange(rack, before, 3) for rack in range(3)] if has_racks else range(before)
+            replicas = tuple(chance.sample(among, 3))
+            partitions.append(PlacedPartition((topic, number), replicas, int(size * chance.uniform(0.7, 1.3))))
+    racks = {broker: "abc"[broker % 3] if has_racks else None for broker in range(max(before, after))}
+    return partitions[:count], BalanceGoal(racks, "bytes", drain=frozenset(range(after, before)), leaders=True)
+
+
+def title(count, before, after, has_racks):
+    return f"{count:,} partitions, {before} to {after} brokers{', 3 racks' * has_racks}"
+
+
+def judged(partitions, replicas, brokers):
+    """GB copied, and the imbalance."""
+    load, copied = [0] * brokers, 0
+    for one, now in zip(partitions, replicas, strict=True):
+        copied += one.size_bytes * len(added(one.replicas, now))
+        for broker in now:
+            load[broker] += one.size_bytes
+    return copied / 1e9, max(abs(size / fmean(load) - 1) for size in load)
+
+
+def quality():
+    from support.java import JavaProgram, compile_java
+
+    print("| Snapshot | Apache: GB | logctl: GB | Ratio | Lower bound: GB | Imbalance: Apache, logctl |")
+    with JavaProgram("Generate", compile_java([HERE / "Generate.java"])) as apache:
+        for case in QUALITY:
+            (partitions, goal), brokers = cluster(*case), case[2]
+            asked = {"partitions": [[*one.place, one.replicas] for one in partitions]}
+            asked["brokers"] = list(goal.racks.items())[:brokers]
+            proposals = [judged(partitions, apache.ask(asked)["replicas"], brokers) for _ in range(9)]
+            their_gb, their_imbalance = map(median, zip(*proposals, strict=True))
+            found = balance(partitions, goal)
+            gb, imbalance = judged(
+                partitions, [found.moved.get(one.place, one.replicas) for one in partitions], brokers
+            )
+            copied = f"{their_gb:,.0f} | {gb:,.1f} | {gb / their_gb:.2f}x | {found.least_bytes / 1e9:,.1f}"
+            print(f"| {title(*case)} | {copied} | {their_imbalance:.1%}, {imbalance:.1%} |")
+
+
+def timed(case):
+    partitions, goal = cluster(*case)
+    began = time.perf_counter()
+    moved, copied, least, reached = balance(partitions, goal)
+    moves = [
+        ReplicaMove(place, ids, moved[place], ids[0], size) for place, ids, size, *_ in partitions if place in moved
+    ]
+    for stage in stages(moves, {})[0]:
+        waves(stage, 20, None)
+    took_s, peak_mib = time.perf_counter() - began, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+    assert reached
+    return f"| {title(*case)} | {took_s:.1f} | {peak_mib:.0f} | {copied / least:.3f} |"
+
+
+def speed():
+    print("| Snapshot | s | MiB | Bytes copied / lower bound |")
+    with ProcessPoolExecutor(1, max_tasks_per_child=1) as processes:
+        for line in processes.map(timed, SPEED):
+            print(line)
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rows", default="quality,speed")
+    for row in parser.parse_args().rows.split(","):
+        {"quality": quality, "speed": speed}[row]()
