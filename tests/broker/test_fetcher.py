@@ -25,6 +25,7 @@ class Copy:
         self.topic, self.topic_id, self.partition = "orders", TOPIC_ID, partition
         self.leader_epoch, self.leader_high_watermark, self.high_watermark, self.own_end = 3, -1, 0, 1
         self.fenced, self.awake, self.outline = False, True, None
+        self.removed = False
         self.looks = 0
         self._log = SimpleNamespace(end_offset=1, leader_epoch=1, start_offset=0)
         self._log.end_offset_for_epoch = lambda epoch: (-1, -1)
@@ -129,3 +130,12 @@ def test_very_many_logs_that_part_are_cut_a_portion_at_a_time() -> None:
     assert rounds == 3
     assert sum(here.cuts) == MANY
     assert len(here.cuts) == rounds, "what the cuts leave is noted once for an answer"
+
+
+def test_a_response_does_not_touch_a_replica_that_was_removed_meanwhile() -> None:
+    """Its folder is gone: a write would fail, and close the whole log directory."""
+    fetcher, here, copies = copying()
+    fetcher.advance(0)
+    copies[0].removed = True
+    here.asked[-1][1](told([PartitionData(number, high_watermark=1, records=b"") for number in (0, 1)]))
+    assert [copy.leader_high_watermark for copy in copies[:2]] == [-1, 1]

@@ -219,6 +219,10 @@ class Replica(WatchKey):
         if self.short_of_isr:
             self._fail_pending(errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
 
+    @property
+    def removed(self) -> bool:
+        return self.refusal == errors.UNKNOWN_TOPIC_OR_PARTITION
+
     def close_off(self) -> None:
         """The partition is deleted here: requests that wait for it fail."""
         self.refusal = errors.UNKNOWN_TOPIC_OR_PARTITION

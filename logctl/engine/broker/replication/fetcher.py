@@ -368,7 +368,7 @@ class Fetcher:
         self._asked[key] = None
         self._doubtful[key] = copied
         try:
-            if asked is None or copied.replica.fenced or copied.question() != asked:
+            if asked is None or copied.replica.fenced or copied.replica.removed or copied.question() != asked:
                 return
             if len(self._cut) >= _MOST_CUTS and not told.records:
                 return
