@@ -5,7 +5,7 @@ description: |
   Start it first, with `logctl node join` on this machine or as your cluster is run.
 parameters:
   node: {type: broker, description: The id of the new broker.}
-  throttle: {type: text, description: "What each broker may send and take for it a second, such as 50MiB.", default: null}
+  throttle: {type: text, description: "What each broker may send and take for it a second: 50MiB, auto or none.", default: auto}
 steps:
   - name: broker ${node} is in the cluster
     until: brokers.exists(b, b.id == node)

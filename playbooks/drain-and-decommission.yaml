@@ -6,7 +6,7 @@ description: |
   `logctl playbook resume last` goes on.
 parameters:
   node: {type: broker, description: The id of the broker that leaves.}
-  throttle: {type: text, description: "What each broker may send and take for it a second, such as 50MiB.", default: null}
+  throttle: {type: text, description: "What each broker may send and take for it a second: 50MiB, auto or none.", default: auto}
   data: {type: text, description: The data folder of the node if it runs here; yours if it is not given., default: null}
 steps:
   - name: no replica is missing

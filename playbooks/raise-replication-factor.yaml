@@ -6,13 +6,14 @@ description: |
 parameters:
   topic: {type: topic, description: The topic.}
   factor: {type: integer, description: How many replicas each partition shall have., default: 3, check: value >= 1}
+  throttle: {type: text, description: "What each broker may send and take for it a second: 50MiB, auto or none.", default: auto}
 steps:
   - name: no partition is without a leader
     check: cluster.offline_partitions == 0
     otherwise: there are partitions without a leader, which cannot be copied; start their brokers first
   - name: give ${topic} ${factor} replicas
-    change: topic alter
-    with: {topic: "${topic}", replication_factor: "${factor}"}
+    change: topic set-rf
+    with: {topic: "${topic}", factor: "${factor}", throttle: "${throttle}"}
   - name: every replica is in sync
     until: partitions.all(p, p.topic != topic || size(p.isr) == size(p.replicas))
     deadline: 30m

@@ -2,9 +2,11 @@
 
 import pytest
 
+from logctl.admin.balance.waves import ReplicaMove
 from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.auto_throttle import ClusterStrain, next_rate
-from logctl.admin.moves.estimate import CopyHistory
+from logctl.admin.moves.estimate import CopyHistory, TimeLeft
+from logctl.admin.moves.monitor import RunningMove, RunningMoves
 from logctl.admin.moves.owned_throttles import ThrottleClaim
 
 MIB = 1 << 20
@@ -22,7 +24,17 @@ def test_records_that_are_written_meanwhile_count():
 
 
 def test_a_first_burst_does_not_shorten_the_estimate():
-    assert history(250, 0, 2).time_left(by_throttle_s=50).likely_s == 50
+    assert history(100, 0, 6).time_left(by_throttle_s=50).likely_s == 50
+
+
+def test_a_slow_start_counts_only_when_it_lasts():
+    assert [history(10, 0, seconds).time_left(by_throttle_s=50).likely_s for seconds in (2, 10)] == [50, 90]
+
+
+def test_later_waves_are_estimated_at_the_rate_that_the_busiest_broker_reaches():
+    move = RunningMove(ReplicaMove(("a", 0), (1,), (2,), 1, size_bytes=100))
+    seen = RunningMoves([move], left=TimeLeft(20, 16, 24), throttle_bytes_per_s=10)
+    assert seen.left_with(later_bytes=900, later_busiest_bytes=300) == (80, 64, 96)
 
 
 @pytest.mark.parametrize(("copied", "written", "reason"), [(0, 0, "nothing was copied"), (5, 9, "written faster")])

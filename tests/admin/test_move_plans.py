@@ -130,6 +130,7 @@ ONE_RACK = {**snapshot().brokers, 1: ClusterBroker(1, WHERE, "x")}
         ("under-replicated", with_topic_b(1, 3, isr=(1,)), DRAIN, "under-replicated: b:0"),
         ("broker-down", with_topic_b(1, 9, isr=(1,)), DRAIN, "are down: 9"),
         ("moving", with_state(MOVES, **{"c:0": {}}), DRAIN, "another reassignment is running: c:0"),
+        ("moving", snapshot(MOVING), {"drain": ["3"]}, "another reassignment is running: a:1"),
         ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "these have none: 2, 3"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": 2}), {"replication_factor": ["a=1"]}, "min.insync.replicas"),
         ("disk", with_state(DISKS, log_dirs=[disk(3, 150)], sizes={("a", 0): 51}), DRAIN, "51 B on broker 3"),

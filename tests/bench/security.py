@@ -5,7 +5,7 @@
 - tls: produce records of 1 KiB over TLS.
 - bookkeeping: broker CPU of producing with a quota that is never reached, against none.
 - neighbours: p99 of 1000 records/s alone, beside a producer that a quota holds back, and beside 500 failed logins/s.
-- java: the rate that Java's producer reports under a quota, after its first quota window.
+- java: the rate that Java's producer reports under a quota, over ten quota windows.
 
 Both brokers run all the time, and take turns. The first round, which brings a JVM to speed, is not in the table.
 """
@@ -15,7 +15,6 @@ import itertools
 import re
 import selectors
 import socket
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -133,6 +132,7 @@ def tls(one, topic, seconds, note):
 
 def bookkeeping(one, topic, seconds, note):
     """Without, with, with, without: a machine that gets slower or faster affects both alike."""
+    produced(one, topic, seconds / 4)  # the first pages of a topic cost more
     without = produced(one, topic, seconds / 4)[1]
     with quota(one, "rdkafka", 1 << 40):
         counted = produced(one, topic, seconds / 4)[1] + produced(one, topic, seconds / 4)[1]
@@ -176,13 +176,12 @@ def fail_logins(port, seconds):
 
 
 def java(one, topic, seconds, note):
-    options = f"--topic {topic} --num-records {QUOTA_BYTES_PER_S * 60 // 1024} --record-size 1024 --throughput -1"
+    options = f"--topic {topic} --num-records {QUOTA_BYTES_PER_S * 110 // 1024} --record-size 1024 --throughput -1"
     options += f" --producer-props bootstrap.servers={one.address} client.id=java"
     with quota(one, "java", QUOTA_BYTES_PER_S):
-        printed = run_tool("org.apache.kafka.tools.ProducerPerformance", *options.split(), timeout_s=120).stdout
-    reports = [tuple(map(float, pair)) for pair in re.findall(r"(\d+) records sent, ([\d.]+) records/s", printed)][3:-1]
-    counts, rates = zip(*reports, strict=True)
-    note("java", statistics.harmonic_mean(rates, counts) * 1024 / QUOTA_BYTES_PER_S)
+        printed = run_tool("org.apache.kafka.tools.ProducerPerformance", *options.split(), timeout_s=240).stdout
+    records_per_s = float(re.findall(r"([\d.]+) records/s", printed)[-1])
+    note("java", records_per_s * 1024 / QUOTA_BYTES_PER_S)
 
 
 def decisions(note):

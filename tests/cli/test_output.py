@@ -8,6 +8,7 @@ import json
 import os
 import pty
 import subprocess
+import termios
 from typing import Annotated, Any, TypedDict
 
 import jsonschema
@@ -17,7 +18,7 @@ from cli.conftest import command, environment
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.listing import Listing, Nested
 from logctl.admin.listings.schema import schema_of
-from logctl.cli.shell.output import Format, Layout, laid_out
+from logctl.cli.shell.output import Format, Layout, Progress, laid_out
 from logctl.errors import OperationFailed, UsageError
 
 
@@ -128,3 +129,12 @@ def test_a_terminal_gets_lines_that_fit_and_a_pipe_gets_them_whole(bootstrap: st
     os.close(parent)
     assert max(len(line) for line in text) <= 70
     assert "…" in text[1]
+
+
+def test_a_progress_line_is_cut_to_the_terminal(monkeypatch) -> None:
+    screen, terminal = os.openpty()
+    termios.tcsetwinsize(terminal, (24, 10))
+    with open(terminal, "w") as stream, open(screen, "rb", buffering=0) as shown:
+        monkeypatch.setattr("sys.stderr", stream)
+        Progress().show_line("0123456789 and more")
+        assert shown.read(100) == b"\r012345678"

@@ -14,6 +14,7 @@ STUCK_AFTER_S: Final = 25.0
 """More than two windows of a throttle."""
 _WINDOW_S: Final = 60.0
 _SHORTEST_S: Final = 0.5
+_SETTLED_S: Final = 5.0
 _MARGIN: Final = 0.2
 
 
@@ -63,10 +64,12 @@ class CopyHistory:
         return 0.0 if self.rate is None else (self._looks[-1].total_bytes - self._looks[0].total_bytes) / self._span_s
 
     def time_left(self, by_throttle_s: float | None = None) -> TimeLeft | None:
-        """`by_throttle_s`: what the throttle permits; a first burst is faster, and says little."""
+        """`by_throttle_s`: what the throttle permits; the first seconds under it say little."""
         throttled = [by_throttle_s] if by_throttle_s is not None and isfinite(by_throttle_s) else []
         if not self._looks:
             return None
+        if throttled and self._span_s < _SETTLED_S:
+            return TimeLeft(0, 0, 0).plus(throttled[0])
         first, middle, last = self._looks[0], self._looks[len(self._looks) // 2], self._looks[-1]
         likely = [*self._extrapolated(first, last), *throttled]
         if not likely:

@@ -25,7 +25,8 @@ def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str]) -> tuple[
     refusing = [one for one in closed if one.gate not in allowed]
     if refusing:
         flags = " ".join(dict.fromkeys(f"--allow {one.gate}" for one in refusing))
-        hint = "raise --throttle" if allowed == ONLY_WARNED else f"to go ahead all the same, add {flags}"
+        ways = ["raise --throttle" for one in refusing if one.gate == "slow-throttle"]
+        hint = "; ".join(ways if allowed == ONLY_WARNED else [*ways, f"to go ahead all the same, add {flags}"])
         raise Declined("; ".join(one.sentence for one in refusing), hint)
     return tuple(one.sentence for one in closed)
 

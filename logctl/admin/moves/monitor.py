@@ -5,9 +5,10 @@ from __future__ import annotations
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from math import inf
 from typing import NamedTuple
 
-from logctl.admin.balance.waves import ReplicaMove, duration_s
+from logctl.admin.balance.waves import ReplicaMove, busiest_bytes, duration_s
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.positions import Place
 from logctl.admin.cluster.routing import Cluster
@@ -45,12 +46,14 @@ class RunningMoves(NamedTuple):
     stuck: str = ""
 
     def left_with(self, later_bytes: int, later_busiest_bytes: int) -> TimeLeft | None:
-        """Including waves that have not begun: at the throttle, or at the present rate if that is slower."""
+        """Including waves that have not begun: at the throttle as far as this wave reaches it, else at its rate."""
         if self.left is None or not later_bytes:
             return self.left
-        paces = (later_bytes, self.bytes_per_s), (later_busiest_bytes, self.throttle_bytes_per_s)
-        seconds = [size / rate for size, rate in paces if rate]
-        return self.left.plus(max(seconds)) if seconds else None
+        rest_bytes = busiest_bytes([one.rest for one in self.moves])
+        if self.throttle_bytes_per_s:
+            reached = rest_bytes / self.left.likely_s if rest_bytes and self.left.likely_s else inf
+            return self.left.plus(later_busiest_bytes / min(self.throttle_bytes_per_s, reached))
+        return self.left.plus(later_bytes / self.bytes_per_s) if self.bytes_per_s else None
 
 
 class MoveMonitor:
@@ -108,6 +111,8 @@ class MoveMonitor:
         stuck = "; ".join(dict.fromkeys(one.stuck for one in moves if one.stuck)) or self._all.stuck
         by_throttle_s = duration_s([one.rest for one in throttled], throttle) if throttle else None
         left = self._all.time_left(by_throttle_s) if is_measured and not stuck else None
+        if left is not None:  # a partition that has waited for its turn gets faster
+            moves = [one._replace(left=one.left and min(one.left, left)) for one in moves]
         return RunningMoves(moves, copied, total, self._all.rate, left, throttle, stuck)
 
 

@@ -108,9 +108,13 @@ def schedule(targets: Iterable[TargetReplicas], snapshot: Snapshot, limits: Move
     if "disk" in limits.allowed or without_room:
         staged = stages(moves, {})[0]
     found = [wave for stage in staged for wave in waves(stage, limits.per_broker, limits.at_once)]
+    # A running reassignment is this one's own if it is continued, or rolled back.
+    own = [
+        one.place for one in named if set(one.target) in ({*wanted[one.place].replicas}, {*wanted[one.place].origin})
+    ]
     closed = [
         *gates.health_gates(partitions, moves, snapshot.brokers),
-        *_other_runs(snapshot, moving.keys() - {place_text(place) for place in wanted}),
+        *_other_runs(snapshot, moving.keys() - {place_text(place) for place in own}),
         *gates.cancel_gates([one for one in changing if _is_superseded(one, wanted[one.place])], snapshot.brokers),
         *gates.rack_gates(moves, {one.node_id: one.rack for one in snapshot.brokers.values()}),
         *gates.min_isr_gate(moves, facts.min_isr),

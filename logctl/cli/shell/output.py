@@ -11,6 +11,7 @@ import os
 import sys
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from enum import Enum
 from typing import Any, NamedTuple
 
@@ -335,6 +336,10 @@ class Progress:
         return True
 
     def show_line(self, sentence: str) -> None:
+        """Cut to the terminal's width: a line that wraps cannot be written over."""
+        with suppress(OSError, ValueError):
+            if columns := os.get_terminal_size(sys.stderr.fileno()).columns:
+                sentence = sentence[: columns - 1]
         sys.stderr.write(f"\r{sentence:<{self._width}}")
         sys.stderr.flush()
         self._width = len(sentence)

@@ -54,7 +54,7 @@ class Account:
         self.accepted: dict[Resource, None] = {}
         self.failed: dict[Resource, LogctlError] = {}
         self._pulse = Pulse()
-        self._step = ""
+        self._step = self._sentence = ""
         self._under_way: Progressed | None = None
         """How far the step is that the cluster goes on with by itself; None where there is none."""
 
@@ -69,12 +69,13 @@ class Account:
         if isinstance(event, PlanBegun):
             self.plan_id, self.begun = event.plan_id, True
         elif isinstance(event, StepStarted):
-            self._step = self._pulse.doing = f"step {event.number} of {event.total}: {event.step.sentence}"
+            self._step, self._sentence = f"step {event.number} of {event.total}", event.step.sentence
+            self._pulse.doing = f"{self._step}: {self._sentence}"
         elif isinstance(event, GateClosed):
             self._pulse.print_line(f"waiting to {event.step.sentence}: {'; '.join(event.sentences)}")
         elif isinstance(event, Progressed):
             self._under_way = event
-            self._pulse.doing = f"{self._step}: {progress_text(event)}"
+            self._pulse.doing = f"{self._step}: {progress_text(event)}; {self._sentence}"  # a terminal cuts the end
         elif isinstance(event, ItemDone):
             self._under_way = None
             self.accepted[event.resource] = None
