@@ -1,6 +1,7 @@
 """A logctl node and an Apache broker with every mechanism, with and without TLS; a KDC and an identity provider."""
 
 import os
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -11,10 +12,13 @@ from support.eventually import settles
 from support.identity_provider import AUDIENCE, CLIENT_SECRET, ISSUER, identity_provider
 from support.java import JavaProgram, compile_java
 from support.kdc import REALM, running_kdc
+from support.live_server import Client
 from support.node import Node
 from support.ports import free_port
 
 from logctl.engine.authorizer_settings import STANDARD
+from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest
+from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI")
 PROTOCOLS = ("SASL_PLAINTEXT", "SASL_SSL")
@@ -81,6 +85,14 @@ def logctl_with(properties, folder, *words, code=0):
     done = run_command(*words, "--command-config", str(path))
     assert code in (None, done.code), done.err
     return done
+
+
+def logged_in(port, user):
+    """A connection for single requests, to be used with `with`."""
+    client = Client(port)
+    client.ask(SaslHandshakeRequest(mechanism="PLAIN"), 1)
+    assert not client.ask(SaslAuthenticateRequest(auth_bytes=f"\0{user}\0{PASSWORD}".encode()), 2).error_code
+    return closing(client)
 
 
 class SecuredBroker:

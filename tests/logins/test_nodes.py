@@ -9,7 +9,8 @@ from logctl.engine.config_file import ConfigFileEntry
 from logctl.engine.listeners.secured_listener import SecuredListener
 from logctl.engine.settings import Settings
 from logctl.errors import UsageError
-from logins.conftest import logctl_with
+from logctl.wire.messages.create_delegation_token import CreateDelegationTokenRequest
+from logins.conftest import logctl_with, logged_in
 
 pytestmark = pytest.mark.xdist_group("logins")
 
@@ -37,6 +38,9 @@ def test_three_nodes_log_in_to_each_other_and_share_tokens(credentials, tmp_path
         settles(counts, [1, 1, 1])
         logctl(2, "token", "expire", logctl(2, "token", "list", "-o", "name").strip(), "--after", "3s", "-y")
         settles(counts, [0, 0, 0])
+        for node in nodes.values():  # two of them forward the request, with its principal
+            with logged_in(node.port, "bob") as client:
+                assert client.ask(CreateDelegationTokenRequest(), 3).principal_name == "bob"
 
 
 def listener(given, dynamic=None):

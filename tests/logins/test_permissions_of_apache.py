@@ -11,9 +11,7 @@ from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
 from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
 from logctl.wire.messages.describe_acls import DescribeAclsRequest
 from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
-from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest
-from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
-from logins.conftest import PASSWORD
+from logins.conftest import logged_in
 
 pytestmark = pytest.mark.xdist_group("logins")
 HERE = {ANN: "User:cat", HOST: "127.0.0.1"}
@@ -51,9 +49,7 @@ def orders_id(admin):
 
 @pytest.mark.parametrize("case", [one for one in CASES if BY_NAME[one.api].key < OWN_KEYS], ids=str)
 def test_apache_kafka_needs_the_same_right(apache, case):
-    with closing(Client(apache.ports["PLAINTEXT"])) as admin, closing(Client(apache.ports["SASL_PLAINTEXT"])) as cat:
-        cat.ask(SaslHandshakeRequest(mechanism="PLAIN"), 1)
-        assert not cat.ask(SaslAuthenticateRequest(auth_bytes=f"\0cat\0{PASSWORD}".encode()), 2).error_code
+    with closing(Client(apache.ports["PLAINTEXT"])) as admin, logged_in(apache.ports["SASL_PLAINTEXT"], "cat") as cat:
         request, refused = request_of(case, orders_id(admin)), {}
         for field, value in FOR_APACHE.get(case.api, {}).items():
             setattr(request, field, value)

@@ -1,11 +1,13 @@
 """Delegation tokens by `logctl token`, on a logctl node and on Apache Kafka."""
 
 import os
+from base64 import b64encode
 from pathlib import Path
 
 import pytest
 from support.eventually import settles
 
+from logctl.engine.controller.delegation_tokens import hmac_of
 from logctl.local import read_properties
 from logctl.security.sasl import jaas
 
@@ -33,6 +35,12 @@ def test_a_token_logs_in_as_its_owner_until_it_is_expired(broker, java, tmp_path
     broker.logctl(user(broker, "ann"), "token", "expire", token, code=5)
     broker.logctl(user(broker, "ann"), "token", "expire", token, "-y")
     assert broker.topics(login) is None
+
+
+def test_both_engines_derive_the_same_secret(apache, tmp_path):
+    token, login = create(apache, tmp_path / "job")
+    secret = hmac_of(apache.settings["delegation.token.secret.key"].encode(), token)
+    assert b64encode(secret).decode() in login["sasl.jaas.config"]
 
 
 def test_the_secret_is_in_its_file_only(ours, tmp_path):
