@@ -76,10 +76,11 @@ def test_brokers_settings_and_lists_of_settings_are_offered(
 
 
 FREE = {
-    "", "--", "ADDRESS", "AFTER", "AT_MOST", "BATCH_SIZE", "BEFORE", "DAYS", "DIR", "DURATION", "FILE", "HOST", "ID",
-    "INTEGER", "KEY", "KIND", "MEMBER", "N", "NAME", "NEW", "NUMBER", "OFFSET", "PARTITION", "PARTITIONS", "PATTERN",
-    "PERCENT", "PLACE", "PORT", "POSITION", "PT", "RATE", "RECORDS", "REGEX", "REPLICATION_FACTOR", "RULE", "SHA",
-    "SIZE", "STATE", "STEP", "TEMPLATE", "TEXT", "TIME", "TOKEN", "TOTAL", "URL", "X",
+    "", "--", "ADDRESS", "AFTER", "AT_MOST", "BATCH_SIZE", "BEFORE", "DAYS", "DIR", "DURATION", "FACTOR", "FILE",
+    "HOST", "ID", "INTEGER", "KEY", "KIND", "MEMBER", "N", "NAME", "NEW", "NUMBER", "OFFSET", "PARTITION", "PARTITIONS",
+    "PATH", "PATTERN", "PERCENT", "PLACE", "PORT", "POSITION", "PRINCIPAL", "PT", "RATE", "RECORDS", "REGEX",
+    "REPLICATION_FACTOR", "RULE", "SHA", "SIZE", "STATE", "STEP", "TEMPLATE", "TEXT", "TIME", "TOKEN", "TOTAL", "URL",
+    "X",
 }  # fmt: skip
 """Values that are anything at all, or that the shell completes itself."""
 

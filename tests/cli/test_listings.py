@@ -29,6 +29,8 @@ DERIVED = {
     ".id": "of a node, which has it in its name",
     ".topic": "part of the partition's name",
     ".partition": "part of the partition's name",
+    ".moves.topic": "part of the partition's name",
+    ".moves.partition": "part of the partition's name",
     ".controller": "a row of the node shows it",
     ".metadata_version": "the level of that feature",
     ".value": "made-up settings are secret",

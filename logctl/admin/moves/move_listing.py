@@ -88,8 +88,24 @@ def _progress(item: Mapping[str, Any]) -> str:
     return "".join(f"{neutral(line)}\n" for line in status_lines(item))
 
 
+_OF_PROGRESS = (
+    plain("STATE", "state"),
+    count("PARTITIONS", "partitions"),
+    count("ARRIVED", "arrived"),
+    Column("WAITING", lambda item: joined(item["waiting"])),
+    Column("DIFFERING", lambda item: joined(item["differing"])),
+    size("ALL-COPIED", "copied_bytes"),
+    size("ALL-OF", "total_bytes"),
+    rate("ALL-RATE", "bytes_per_second"),
+    duration("ALL-LEFT", "left_ms"),
+    duration("LEFT-LEAST", "left_least_ms"),
+    duration("LEFT-MOST", "left_most_ms"),
+    rate("ALL-THROTTLE", "throttle_bytes_per_second"),
+    plain("REASON", "stuck"),
+    Column("THROTTLED-TOPICS", lambda item: joined(item["throttled_topics"])),
+)
 PROGRESS = Listing(
-    "reassignments", ListedProgress, LISTED.columns, Nested("moves", "REASSIGNMENT", _progress), OfCluster
+    "reassignments", ListedProgress, LISTED.columns, Nested("moves", "REASSIGNMENT", _progress, _OF_PROGRESS), OfCluster
 )
 
 

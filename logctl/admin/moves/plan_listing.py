@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Annotated, Any, TypedDict
 
 from logctl.admin.listings.cells import counted
-from logctl.admin.listings.columns import Column, plain
+from logctl.admin.listings.columns import Column, count, duration, plain, rate, size
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_text, size_text
@@ -67,11 +67,27 @@ def _change(field: str, text: Callable[[int], str]) -> Column:
 
 
 _CHANGES = _change("replicas", count_text), _change("leaders", count_text), _change("bytes", size_text)
+_BEFORE = (
+    count("REPLICAS-BEFORE", "replicas_before", wide=True),
+    count("LEADERS-BEFORE", "leaders_before", wide=True),
+    size("BYTES-BEFORE", "bytes_before", wide=True),
+)
+_OF_PLAN = (
+    count("PARTITIONS", "partitions"),
+    size("COPIED", "copied_bytes"),
+    size("LEAST", "least_bytes"),
+    count("LEADER-CHANGES", "leader_changes"),
+    count("WAVES", "waves"),
+    rate("THROTTLE", "throttle_bytes_per_second"),
+    duration("DURATION", "duration_ms"),
+    Column("GATES", lambda plan: "; ".join(f"{one['gate']}: {one['sentence']}" for one in plan["gates"])),
+    Column("RISKS", lambda plan: "; ".join(plan["risks"])),
+)
 PLANNED = Listing(
     "plans",
     ListedReassignmentPlan,
-    (plain("BROKER", "id", number=True), plain("RACK", "rack"), *_CHANGES),
-    Nested("brokers", "PLAN", _headline),
+    (plain("BROKER", "id", number=True), plain("RACK", "rack"), *_CHANGES, *_BEFORE),
+    Nested("brokers", "PLAN", _headline, _OF_PLAN),
     OfCluster,
 )
 

@@ -112,6 +112,8 @@ def _arguments(change: RegisteredChange) -> dict[str, Any]:
 def _argument(field: ChangeArgument) -> dict[str, Any]:
     """Any argument can be a text with an expression in it, or left out with null."""
     kinds = dict.fromkeys([_TYPES.get(field.type, "string"), "string", "null"])
+    if field.type is dict:
+        kinds["array"] = None  # of KEY=VALUE, as on the command line
     if field.type in (str, tuple):
         kinds |= dict.fromkeys(["integer", "number", "boolean"])
     return {"type": list(kinds), "description": field.about.help}

@@ -13,6 +13,7 @@ from typing import Any, Final
 import typer
 
 from logctl.admin.contexts.contexts import COLOURS
+from logctl.admin.moves.limits import GATES
 from logctl.cli.completion.complete import TREE
 from logctl.cli.main import first_sentence, whole
 
@@ -26,6 +27,7 @@ _OF_OPTION: Final[dict[str, str | list[str]]] = {
     "--type": ["classic", "consumer", "share", "streams"],
     "--columns": "TITLES",
     "--colour": [*COLOURS],
+    "--allow": [*GATES],
     "--transactional-id": "TXN",
 }  # fmt: skip
 """Option -> what its value is, where its word in the help does not say so."""
@@ -35,7 +37,8 @@ _OF_ARGUMENT: Final[dict[str, str | list[str]]] = {
     "audit show ID": "PLAN", "audit resume ID": "PLAN", "audit undo ID": "PLAN",
     "playbook resume ID": "RUN", "playbook rollback ID": "RUN",
     "engine install ENGINE": ["apache"],
-    "node fill NODE": "BROKER", "node demote NODE": "BROKER",
+    "node secure STAGE": ["allow", "prefer", "require"],
+    "node fill NODE": "BROKER", "node demote NODE": "BROKER", "node undrain NODE": "BROKER",
     "node describe ID": "BROKER", "node drain NODE": "BROKER", "node decommission NODE": "BROKER",
     "cluster quorum-add NODE": "BROKER", "cluster quorum-remove NODE": "BROKER",
 }  # fmt: skip
