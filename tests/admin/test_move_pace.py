@@ -8,6 +8,7 @@ from logctl.admin.moves.auto_throttle import ClusterStrain, next_rate
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.monitor import RunningMove, RunningMoves
 from logctl.admin.moves.owned_throttles import ThrottleClaim
+from logctl.admin.moves.throttles import RATES, Throttles
 
 MIB = 1 << 20
 
@@ -73,3 +74,8 @@ def test_the_rate_that_follows_20_mib(used, ingress, strain, rate):
 def test_only_the_replicas_that_a_plan_has_named_are_taken_out(before, now, restored):
     claim, topic = ThrottleClaim(1, {"a": [0]}, {}, {"a": {"replicas": before}}), Entity("topic", "a")
     assert claim.restored({topic: {"replicas": now}}) == {topic: {"replicas": restored}}
+
+
+def test_the_rate_of_a_broker_that_takes_no_part_does_not_count():
+    throttles = Throttles({}, {1: {RATES[0]: 50, RATES[1]: 5}, 9: dict.fromkeys(RATES, 1)}, {RATES[1]: 40})
+    assert throttles.between(1, [2]) == 40

@@ -13,6 +13,7 @@ from logctl.admin.changes.snapshot import Resource
 from logctl.admin.cluster.client import Client, parse_addresses
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster
+from logctl.admin.moves.owned_throttles import ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import held, observe_moves, observe_replicas
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.admin.moves.wave_run import move
@@ -173,3 +174,8 @@ def test_a_move_cancelled_by_another_client_is_reported_as_cancelled(cluster: tu
     [error] = outcomes.values()
     assert isinstance(error, OperationFailed)
     assert error.message == "the reassignment of a:0 was cancelled"
+
+
+def test_throttles_that_stay_are_a_failure(cluster: tuple[Cluster, Moving]) -> None:
+    with pytest.raises(OperationFailed, match="stay while partitions are moving"):
+        restore_throttles(cluster[0], {"claim": ThrottleClaim(1, {"a": [0]}, {}, {})._asdict()}, Deadline(5), False)

@@ -15,7 +15,7 @@ from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.gates import cancel_gates, pass_gates
 from logctl.admin.moves.held import HeldPartition, every_partition
-from logctl.admin.moves.leftovers import CLAIMS, claims_in, restoration
+from logctl.admin.moves.leftovers import CLAIMS, claims_ending_with, claims_in, restoration
 from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, reassign, under_way
 from logctl.admin.topics.partitions import parse_place, place_text
@@ -56,12 +56,9 @@ class CancelMoves(NamedTuple):
         return plan if plan.steps else plan._replace(notes=("none of them is being moved",))
 
     def _restoration(self, snapshot: Snapshot, chosen: list[HeldPartition]) -> Plan:
-        """A process that waits for the moves sees the cancellation, and removes its throttles itself."""
-        cancelled = {one.place for one in chosen}
-        claims = [one for one in claims_in(snapshot) if not one.is_running and not self.keeps_throttles]
-        going_on = {parse_place(name) for name in snapshot.states.get(MOVES) or {}} - cancelled
-        ending = [one for one in claims if not one.is_needed or not cancelled.isdisjoint(one.claim.places)]
-        return restoration(one for one in ending if going_on.isdisjoint(one.claim.places))
+        left_over = [one for one in claims_in(snapshot) if one.is_left_over]
+        ending = claims_ending_with([one.place for one in chosen], snapshot)
+        return restoration([] if self.keeps_throttles else [*left_over, *ending])
 
     def _means(self, topic: str, number: int) -> bool:
         if self.places is None:

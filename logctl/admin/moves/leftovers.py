@@ -14,10 +14,13 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.positions import Place
 from logctl.admin.cluster.routing import Cluster
 from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, ThrottleClaim
+from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import ThrottleSettings, throttle_settings
+from logctl.admin.topics.partitions import parse_place
 
 CLAIMS: Final = Resource("throttle-claims", "open")
 UNCLAIMED: Final = Resource("throttle-claims", "the operator's own")
@@ -87,6 +90,14 @@ def observe_claims(cluster: Cluster, names: tuple[str, ...], deadline: Deadline)
 
 def claims_in(snapshot: Snapshot) -> list[OpenClaim]:
     return list((snapshot.states.get(CLAIMS) or {}).get("claims", ()))
+
+
+def claims_ending_with(places: Iterable[Place], snapshot: Snapshot) -> list[OpenClaim]:
+    """Those that only the running reassignments of these partitions need. A process that waits for them removes its
+    throttles itself."""
+    moving, ending = set(map(parse_place, snapshot.states.get(MOVES) or {})), set(places)
+    needed = ((one, moving.intersection(one.claim.places)) for one in claims_in(snapshot) if one.is_needed)
+    return [one for one, needed_by in needed if needed_by and needed_by <= ending and not one.is_running]
 
 
 def unclaimed_settings(snapshot: Snapshot) -> ThrottleSettings:

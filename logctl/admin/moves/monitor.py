@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from math import inf
 from typing import NamedTuple
 
@@ -15,7 +15,7 @@ from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.reassignments import RunningReassignment, by_topic, under_way
-from logctl.admin.moves.throttles import replication_throttles
+from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.errors import LogctlError
 
@@ -77,16 +77,17 @@ class MoveMonitor:
         cluster.refresh(deadline, topics)
         seen = _SeenReplicas(cluster, reported_log_dirs(cluster, deadline, topics))
         throttles, known = _throttles(cluster, topics, deadline), len(self._each)
-        moves = [self._measured(place, one, seen, throttles.get(place[0])) for place, one in moving.items()]
+        moves = [self._measured(place, one, seen, throttles) for place, one in moving.items()]
         if len(self._each) > known:
             self._all = CopyHistory()  # another wave is no growth of logs
         return self._together(moves)
 
     def _measured(
-        self, place: Place, one: RunningReassignment, seen: _SeenReplicas, throttle: int | None
+        self, place: Place, one: RunningReassignment, seen: _SeenReplicas, throttles: Throttles
     ) -> RunningMove:
         before, after = (tuple(sorted(one.replicas - others)) for others in (one.adding, one.removing))
         rest = ReplicaMove(place, before, after, seen.leader(place))
+        throttle = throttles.between(rest.leader, rest.adding) if place[0] in throttles.topics else None
         size = seen.size(place, rest.leader)
         if size is None or not one.adding or not one.adding <= seen.reporting:
             return RunningMove(rest, throttle_bytes_per_s=throttle, stuck=seen.obstacle(rest))
@@ -153,10 +154,8 @@ class _SeenReplicas:
         return ""
 
 
-def _throttles(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> Mapping[str, int | None]:
-    """The lowest rate for each throttled topic, as far as it is reported."""
+def _throttles(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> Throttles:
     try:
-        found = replication_throttles(cluster, topics, deadline.at_most(deadline.timeout_s / 3))
+        return replication_throttles(cluster, topics, deadline.at_most(deadline.timeout_s / 3))
     except LogctlError:
-        return {}
-    return dict.fromkeys(found.topics, found.slowest)
+        return NO_THROTTLES

@@ -57,6 +57,11 @@ class ThrottleClaim(NamedTuple):
     def places(self) -> list[Place]:
         return [(topic, number) for topic, numbers in self.partitions.items() for number in numbers]
 
+    def for_waves(self) -> dict[str, Any]:
+        """The little that each wave has to carry."""
+        rates = {broker: before[RATES[0]] for broker, before in self.rates.items()}
+        return {"bytes_per_s": self.bytes_per_s, "adapts": self.adapts, "rates": rates}
+
     def settings(self, cluster: Cluster, deadline: Deadline) -> ThrottleSettings:
         cluster.refresh(deadline)
         return throttle_settings(cluster, map(int, self.rates), self.lists, deadline)
@@ -141,25 +146,36 @@ def set_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dead
 
 
 def restore_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
-    claim, backoff = ThrottleClaim(**arguments["claim"]), Backoff()
+    """A timeout is a failure here, not a doubt: the plan has no state by which verification could settle that."""
+    claim = ThrottleClaim(**arguments["claim"])
     if dry:
         return {}
+    try:
+        _restore(cluster, claim, deadline)
+    except DeadlineExceeded as error:
+        raise OperationFailed(
+            f"throttles may be left: {error.message}", "run `logctl reassign throttle clear`"
+        ) from None
+    return {claim.resource: None}
+
+
+def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None:
     if claim.is_needed(cluster, deadline):
-        raise DeadlineExceeded("the throttles stay while partitions are moving", "see `logctl reassign status`")
+        raise OperationFailed("the throttles stay while partitions are moving", "see `logctl reassign status`")
+    backoff = Backoff()
     # Everything is written, also what seems right: a broker may not show the last change yet.
     apply_edits(cluster, claim.restored(claim.settings(cluster, deadline)), deadline)
     while claim.restored(now := claim.settings(cluster, deadline)) != now:
         backoff.pause(deadline)
         if deadline.expired:
-            raise DeadlineExceeded("the throttles are still shown", "see `logctl reassign throttle show`")
+            raise DeadlineExceeded("the cluster still shows them")
     if down := [broker for broker in claim.rates if Entity("broker", broker) not in now]:
         hint = "when they are back: `logctl reassign throttle clear`"
         raise OperationFailed(f"brokers that are down keep their throttle: {listed(down)}", hint)
-    return {claim.resource: None}
 
 
 class WaveThrottle:
-    """Names the replicas of one wave as throttled. `arguments`: `bytes_per_s` and `rates` of the claim."""
+    """Names the replicas of one wave as throttled. `arguments`: from `ThrottleClaim.for_waves`."""
 
     def __init__(self, cluster: Cluster, wave: Wave, arguments: Mapping[str, Any]) -> None:
         self._cluster = cluster
@@ -173,7 +189,7 @@ class WaveThrottle:
         """A rate that was changed during an earlier wave holds on; one that another run has put back is set again."""
         now = throttle_settings(self._cluster, self.brokers, by_topic(one.place for one in self._copying), deadline)
         rates = {name: values[RATES[0]] for (kind, name), values in now.items() if kind == "broker"}
-        changed = {int(rate) for broker, rate in rates.items() if rate and rate != self._rates_before[broker][RATES[0]]}
+        changed = {int(rate) for broker, rate in rates.items() if rate and rate != self._rates_before[broker]}
         self.set_rate(min(changed - {self.bytes_per_s}, default=self.bytes_per_s), deadline)
         for move in self._copying:
             topic = Entity("topic", move.place[0])

@@ -14,7 +14,14 @@ from logctl.admin.moves.auto_throttle import lowest_rate
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.gates import ClosedGate
 from logctl.admin.moves.held import HeldPartition, every_partition, listed, refuse_leaderless
-from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, restoration, unclaimed_settings
+from logctl.admin.moves.leftovers import (
+    CLAIMS,
+    UNCLAIMED,
+    claims_ending_with,
+    claims_in,
+    restoration,
+    unclaimed_settings,
+)
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.owned_throttles import ThrottleClaim, claim_of, throttled
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, held
@@ -58,15 +65,13 @@ class MoveSchedule(NamedTuple):
         claim, others = self._claim(), claims_in(self.snapshot)
         options: dict[str, Any] = {"checks_room": "disk" not in self.limits.allowed, "elects": elects}
         if claim is not None:
-            options["throttle"] = {"bytes_per_s": claim.bytes_per_s, "adapts": claim.adapts, "rates": claim.rates}
+            options["throttle"] = claim.for_waves()
         steps = self._steps(sentence, {name: value for name, value in options.items() if value})
         plan = Plan(title, changes, tuple(steps), warnings=warnings)
         if claim is not None:
             plan = throttled(plan, claim, replaces=bool(others))
-        moved = {move.place for move in self.moves}
-        taken_over = [one for one in others if not one.is_running and not moved.isdisjoint(one.claim.places)]
         first = restoration(one for one in others if one.is_left_over)
-        last = restoration(one for one in taken_over if one.is_needed)
+        last = restoration(claims_ending_with([move.place for move in self.moves], self.snapshot))
         return joined_plans(title, (first, plan, last), self.snapshot.cluster_id)
 
     def _claim(self) -> ThrottleClaim | None:

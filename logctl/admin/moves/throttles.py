@@ -34,6 +34,12 @@ class Throttles(NamedTuple):
         every = (self.every_broker, *self.brokers.values())
         return min((rate for rates in every for rate in rates.values()), default=None)
 
+    def between(self, leader: int, followers: Iterable[int]) -> int | None:
+        """The lowest rate that holds back a copy from the leader to these."""
+        sides = (leader, RATES[0]), *((follower, RATES[1]) for follower in followers)
+        rates = (self.brokers.get(broker, {}).get(name, self.every_broker.get(name)) for broker, name in sides)
+        return min((rate for rate in rates if rate is not None), default=None)
+
 
 NO_THROTTLES: Final = Throttles({}, {}, {})
 

@@ -194,8 +194,9 @@ class _WaveRun:
         used = busiest_bytes([rest._replace(size_bytes=round(rate / len(rest.adding))) for rest, rate in copying])
         with suppress(LogctlError):  # a broker has just gone; the rate stays until the next time
             strain = measure_strain(self._cluster, self._throttle.brokers, self._deadline)
-            rate = next_rate(self._throttle.bytes_per_s, used + ingress, ingress, self._calm, strain)
-            if rate != self._throttle.bytes_per_s:
+            in_force = seen.throttle_bytes_per_s or self._throttle.bytes_per_s  # `throttle set` may have changed it
+            rate = next_rate(in_force, used + ingress, ingress, self._calm, strain)
+            if rate != in_force:
                 self._throttle.set_rate(rate, self._deadline)
 
     def _elect(self, places: list[Place]) -> None:
