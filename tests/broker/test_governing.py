@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from logctl.engine.broker.metadata.controller_tasks import ControllerTasks
+from logctl.engine.controller.decision import ControllerSettings
 from logctl.engine.controller.image import BrokerRegistration, Image
 from logctl.engine.settings import Settings
 
@@ -15,7 +16,9 @@ SESSION_MS, HEARTBEAT_MS = 1_500, 200
 def governing() -> tuple[ControllerTasks, list[str]]:
     """In office, over brokers 1 and 2; and what it says."""
     brokers = {one: BrokerRegistration(one, one, bytes(16), fenced=False) for one in (1, 2)}
-    metadata: Any = SimpleNamespace(is_leader=True, epoch=1, image=Image(brokers=brokers), decide=lambda *_: None)
+    metadata: Any = SimpleNamespace(
+        is_leader=True, epoch=1, image=Image(brokers=brokers), rules=ControllerSettings(), decide=lambda *_: None
+    )
     settings = Settings.of([])
     settings.overlay(
         {"broker.session.timeout.ms": str(SESSION_MS), "broker.heartbeat.interval.ms": str(HEARTBEAT_MS)}

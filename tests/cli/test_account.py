@@ -72,7 +72,7 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     assert "hint: go on with `logctl audit resume p1`" in said
     with events:
         deadline = time.monotonic() + 20
-        while f"step 1 of 2: paint a red: {how_far} (0 s)\n" not in said:
+        while f"step 1 of 2: {how_far}; paint a red (0 s)\n" not in said:
             assert time.monotonic() < deadline, said
             said += capsys.readouterr().err
     events.add(ItemDone(plan.changes[0].resource))

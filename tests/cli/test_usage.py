@@ -14,7 +14,7 @@ NOWHERE = "127.0.0.1:1"
 @pytest.mark.parametrize(
     ("arguments", "sentence", "hint"),
     [
-        (["topik"], "No such command 'topik'. Did you mean 'topic'?", "see `logctl --help`"),
+        (["topik"], "No such command 'topik'. Did you mean 'topic', 'token'?", "see `logctl --help`"),
         (["topic", "crate"], "No such command 'crate'. Did you mean 'create', 'alter'?", "see `logctl topic --help`"),
         (["consume", "orders"], "No such command 'consume'.", "did you mean `logctl record consume`?"),
         (["lag"], "No such command 'lag'.", "did you mean `logctl group lag`?"),

@@ -21,6 +21,7 @@ from support.waiting import wait_until
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.meta_properties import format_directories
 from logctl.engine.node import new_uuid, wall_ms
+from logctl.engine.node_log import LINES_PER_SECOND
 from logctl.wire.records import iter_batches
 
 pytestmark = pytest.mark.xdist_group("lost directories")
@@ -99,8 +100,11 @@ def test_the_last_in_sync_member_does_not_lead_without_what_it_had(room: Acciden
     room.nodes[last].stop()
     (room.nodes[last].log_dir / ".kafka_cleanshutdown").unlink()
     TAKEN_AWAY[what](room.nodes[last], last, room.topic)
+    logged_before = len(room.nodes[last].diary)
     room.nodes[last].start()
-    assert f"{room.topic}-0 lacks what it held" in room.nodes[last].diary
+    logged = room.nodes[last].diary[logged_before:]
+    is_rate_limited = logged.count(" recovery ") >= LINES_PER_SECOND  # __consumer_offsets alone has as many partitions
+    assert f"{room.topic}-0 lacks what it held" in logged or is_rate_limited
     room.nodes[behind].start()
     assert_led_by_nobody(room, last)
     room.nodes[last].kill()

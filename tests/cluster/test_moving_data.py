@@ -195,8 +195,8 @@ def test_a_node_is_drained_under_load_and_gets_its_replicas_back(logctl, tools, 
         logctl("reassign", "execute", file, "--batch", 1, *ANY_DISK, "-y")
         logctl.has([1, 2], [2, 1], [1, 2], [2, 1])
         verify = "--verify", "--preserve-throttles", "--reassignment-json-file", str(file)
-        told = tools.run("reassign.ReassignPartitionsCommand", "--bootstrap-server", logctl.address, *verify)
-        assert told.stdout.count("is completed") == 2
+        verified = tools.run("reassign.ReassignPartitionsCommand", "--bootstrap-server", logctl.address, *verify)
+        assert verified.stdout.count("is completed") == 2
         assert "done, 2 of 2 partitions" in logctl("reassign", "verify").out
         logctl("reassign", "rollback", file, "--throttle", "none", *ANY_DISK, "-y", journal="elsewhere")
     logctl.has([3, 2], [2, 3], [1, 2], [2, 1])

@@ -302,7 +302,7 @@ class OutgoingEnd(SocketEnd):
 
     def send(self, data: bytes | bytearray) -> int:
         if self._ended or self._closed:
-            raise BrokenPipeError(errno.EPIPE, "InvariantViolation pipe")
+            raise BrokenPipeError(errno.EPIPE, "Broken pipe")
         sent = bytes(data)
         self._there.later(lambda: self._deliver(sent))
         return len(sent)

@@ -141,7 +141,7 @@ def test_a_partition_moves_and_nothing_is_left_of_it(logctl: Logctl, fresh: Fres
     moves = logctl("partition", "moves", "-o", "json").json
     assert topic not in str(moves)
     assert "nothing to do" in logctl("partition", "cancel-move", f"{topic}:0", "-y").err
-    logctl("partition", "unthrottle", "-y")  # the topic keeps settings without a value
+    logctl("partition", "unthrottle", "-y")  # other tests share the cluster
     assert "nothing to do" in logctl("partition", "unthrottle", "-y").err
 
 
@@ -151,7 +151,7 @@ def test_replicas_move_from_the_broker_that_holds_too_many(logctl: Logctl, fresh
     logctl("topic", "create", topic, "--replica-assignment", ",".join(["1"] * 60))
     of_this_topic = "partition", "balance", "--by", "replicas", "--exclude", "[!P]*"
     planned = logctl(*of_this_topic, "--dry-run", "-o", "json").json
-    assert "no plan can copy less than" in planned["summary"][0]
+    assert "no plan can copy less than" in planned["summary"][1]
     logctl(*of_this_topic, "-y")
     rows = logctl("partition", "list", topic, "-o", "json").json["partitions"]
     moved = [(name, number, replicas) for name, number, replicas in planned["steps"][0]["arguments"]["partitions"]]

@@ -30,7 +30,7 @@ def test_a_topic_gets_more_replicas_and_fewer(logctl: Logctl, fresh: Fresh, refe
     logctl("topic", "create", name, "--partitions", "2", "--replication-factor", "1")
     logctl("topic", "alter", name, "--replication-factor", "3", "-y")
     assert replicas(reference, name) == [3, 3]
-    assert "has 3 replicas" in logctl("topic", "alter", name, "--replication-factor", "3", "-y").err
+    assert "no replica has to move" in logctl("topic", "alter", name, "--replication-factor", "3", "-y").err
     logctl("topic", "alter", name, "--replication-factor", "2", "-y")
     assert replicas(reference, name) == [2, 2]
     refused = logctl("topic", "alter", name, "--replication-factor", "4", "-y", code=5)
