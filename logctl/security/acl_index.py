@@ -12,7 +12,8 @@ Theory of operation
 
 An entry is for a resource by its literal name, by a prefix of it, or by "*". It applies when principal ("User:*" is
 everyone), host and operation fit too. ALL fits every operation, and an entry that allows READ, WRITE, DELETE or ALTER
-allows DESCRIBE, ALTER_CONFIGS also DESCRIBE_CONFIGS; one that denies them does not deny these.
+allows DESCRIBE, ALTER_CONFIGS also DESCRIBE_CONFIGS; one that denies them does not deny these. The host of an
+entry is "*", an address or a range of addresses.
 
 Entries lie under resource pattern and principal, so that a decision looks up the literal name, "*" and the prefixes
 whose lengths occur, each for two principals, and never walks through all entries. Decisions are remembered until an
@@ -24,6 +25,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
+from logctl.security.addresses import includes
 from logctl.wire.access_control import (
     EVERY_NAME,
     EVERYONE,
@@ -212,7 +214,7 @@ def _applying(patterns: Iterable[Held], principal: str, host: str, operation: in
         for one in principals
         if one in held
         for entry in held[one]
-        if entry.host in (EVERY_NAME, host) and _fits(entry, operation)
+        if _fits(entry, operation) and (entry.host == EVERY_NAME or includes(entry.host, host))
     ]
 
 

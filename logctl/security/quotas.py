@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from logctl.security.addresses import java_spelling
+
 QuotaEntity = tuple[tuple[str, str | None], ...]
 """(kind, name) pairs in the order of their kinds; the name is None for the default."""
 
@@ -33,6 +35,16 @@ def client(user: str, client_id: str) -> Names:
     return {CLIENT_ID: client_id, USER: user}
 
 
+def address(host: str) -> Names:
+    """The address of a connection, for the functions below."""
+    return {IP: java_spelling(host)}
+
+
+def normalized(entity: QuotaEntity) -> QuotaEntity:
+    """The entity with its address, if it has one, spelt as by `address`."""
+    return tuple((kind, java_spelling(name) if kind == IP and name else name) for kind, name in entity)
+
+
 def precedence(names: Names) -> tuple[QuotaEntity, ...]:
     """All entities that can limit this client or address; the first one that has the limit wins."""
     if IP in names:
@@ -44,7 +56,8 @@ def precedence(names: Names) -> tuple[QuotaEntity, ...]:
 
 
 def matches(quotas: Mapping[QuotaEntity, Mapping[str, float]], key: str, names: Names) -> list[QuotaMatch]:
-    """The entities whose limit `key` can apply to these names: the winner, and the others in their order."""
+    """The entities whose limit `key` can apply to these names: the winner, and the others in their order. The
+    entities of `quotas` must be `normalized`."""
     return [
         QuotaMatch(entity, quotas[entity][key])
         for entity in precedence(names)

@@ -57,7 +57,6 @@ def carried_out(rules: list[Rule], commands: tuple[str, ...]) -> list[Rule]:
         ([rule("allow read orders"), rule("deny all ord*")], False, "an ACL denies it"),
         ([rule("deny read orders"), rule("deny all *", principal="User:*")], False, "an ACL denies it"),
         ([rule("allow write orders")], False, "no ACL for this resource allows it"),
-        ([rule("allow read orders", host="10.0.0.1")], False, "no ACL for this resource allows it"),
     ],
 )
 def test_the_commands_turn_the_answer(acls: list[Rule], allowed: bool, reason: str) -> None:
@@ -111,3 +110,9 @@ def test_a_right_on_the_cluster() -> None:
 def test_questions_without_a_meaning(arguments: tuple[list[str], ...], sentence: str) -> None:
     with pytest.raises(UsageError, match=sentence):
         cases_of(*arguments)
+
+
+def test_an_acl_for_one_host_is_shown_when_no_host_is_named() -> None:
+    only_there = rule("allow read orders", "10.0.0.1")
+    found = explain([only_there], READ, AuthorizerSettings())
+    assert found[1:4] == (None, "it depends on the host: allowed from 10.0.0.1, otherwise denied", (only_there,))

@@ -152,7 +152,7 @@ def test_a_new_password_is_asked_for_through_the_front_end() -> None:
     assert asked == []
     created = request.resolve(session)
     assert asked == ["password of user alice"]
-    assert created == CreateUser("alice", Credential(Secret(CANARY), "SCRAM-SHA-256", 5000))
+    assert created == CreateUser("alice", Credential(Secret(CANARY), None, 5000))
 
 
 def test_a_front_end_that_cannot_ask_refuses_a_user_without_a_password() -> None:

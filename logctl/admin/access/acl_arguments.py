@@ -15,14 +15,18 @@ from logctl.admin.access.acl_rules import (
 )
 from logctl.admin.access.acls import Grant, RevokeRules
 from logctl.errors import UsageError
+from logctl.security.addresses import java_spelling
 
 Names = Sequence[str]
 
 
 def principals_of(principal: Names, deny_principal: Names, host: Names, deny_host: Names) -> PrincipalsAndHosts:
-    """The principals that rules are for. Raises UsageError for none, and for patterns."""
-    check_literal([*principal, *deny_principal], [*host, *deny_host])
-    found = PrincipalsAndHosts(tuple(principal), tuple(deny_principal), tuple(host), tuple(deny_host))
+    """The principals and hosts that rules are for, spelt as brokers compare them. Raises UsageError for none, for
+    patterns and for host names."""
+    principals = [tuple(name.strip() for name in names) for names in (principal, deny_principal)]
+    hosts = [tuple(java_spelling(name.strip()) for name in names) for names in (host, deny_host)]
+    found = PrincipalsAndHosts(*principals, *hosts)
+    check_literal(found.allowed + found.denied, found.allowed_hosts + found.denied_hosts)
     if not list(found.each()):
         raise UsageError("no principal was named", "--principal User:NAME; 'User:*' is everyone")
     return found

@@ -2,25 +2,36 @@
 
 The decision is that of logctl nodes (`security/acl_index.py`), on the ACLs that any cluster lists. Settings of the
 brokers count too: `super.users` and `allow.everyone.if.no.acl.found`. Apache Kafka does not show their values. Where
-the answer depends on the second one, it is neither yes nor no.
+the answer depends on the second one, or on a host that was not named, it is neither yes nor no.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
-from logctl.admin.access.acl_rules import ANYWHERE, CLUSTER_NAME, Rule, code_of
-from logctl.errors import LogctlError, UsageError
+from logctl.admin.access.access_settings import ALLOW_WITHOUT_ACL, SUPER_USERS
+from logctl.admin.access.access_settings import AuthorizerSettings as AuthorizerSettings
+from logctl.admin.access.acl_listing import ANSWERS
+from logctl.admin.access.acl_rules import (
+    ANYONE,
+    ANYWHERE,
+    CLUSTER_NAME,
+    OPERATIONS,
+    Filter,
+    Rule,
+    check_literal,
+    code_of,
+    word_of,
+)
+from logctl.errors import UsageError
+from logctl.security.acl import need_of
 from logctl.security.acl_index import AclIndex, AclQuestion
+from logctl.security.addresses import includes, java_spelling
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource
 
-if TYPE_CHECKING:
-    from logctl.admin.cluster.deadline import Deadline
-    from logctl.admin.cluster.routing import Cluster
-
-_SUPER_USERS: Final = "super.users"
-_DEFAULT: Final = "allow.everyone.if.no.acl.found"
+_API_KEYS: Final = {("create", "topic"): 19, ("delete", "topic"): 20}
+"""Requests for which a right on the cluster can stand in for the right on the resource."""
 _ARGUMENTS: Final = {
     "topic": "topic",
     "group": "group",
@@ -28,13 +39,6 @@ _ARGUMENTS: Final = {
     "delegation-token": "delegation_token",
     "user": "user_principal",
 }
-
-
-class AuthorizerSettings(NamedTuple):
-    """What counts besides ACLs; None where it is not known."""
-
-    super_users: frozenset[str] | None = frozenset()
-    allow_without_acl: bool | None = False
 
 
 class AccessCase(NamedTuple):
@@ -52,7 +56,7 @@ class AccessCase(NamedTuple):
 
 
 class Explanation(NamedTuple):
-    """`allowed` is None when it depends on a setting that is not known. `rules`: the ACLs that apply, the
+    """`allowed` is None when it depends on a setting or host that is not known. `rules`: the ACLs that apply, the
     one that decides first. `changes`: commands that turn the answer, all of them together."""
 
     case: AccessCase
@@ -62,33 +66,13 @@ class Explanation(NamedTuple):
     changes: tuple[str, ...]
 
 
-def read_settings(cluster: Cluster, deadline: Deadline) -> AuthorizerSettings:
-    """The authorizer's settings on one of the brokers, as far as it shows them."""
-    from logctl.admin.configs.configs import Entity, describe_settings
-
-    if not cluster.brokers:
-        cluster.refresh(deadline)
-    broker = Entity("broker", str(min(cluster.brokers)))
-    try:
-        configs = describe_settings(cluster, broker, deadline, [_SUPER_USERS, _DEFAULT])
-    except LogctlError:
-        return AuthorizerSettings(None, None)
-    found = {config.name: config.value for config in configs}
-    users, default = found.get(_SUPER_USERS, ""), found.get(_DEFAULT, "false")
-    return AuthorizerSettings(
-        None if users is None else frozenset(name.strip() for name in users.split(";") if name.strip()),
-        None if default is None else default.strip().lower() == "true",
-    )
-
-
 def cases_of(
     principals: Sequence[str], hosts: Sequence[str], operations: Sequence[str], resources: Iterable[tuple[str, str]]
 ) -> list[AccessCase]:
     """A question for each operation on each resource. Raises UsageError."""
-    from logctl.admin.access.acl_rules import OPERATIONS, check_literal
-
+    principals, hosts = [name.strip() for name in principals], [java_spelling(name.strip()) for name in hosts]
     check_literal(principals, hosts)
-    named = list(resources)
+    named = [(kind, name.strip()) for kind, name in resources]
     if len(principals) != 1 or len(hosts) > 1:
         raise UsageError("one principal is explained at a time, from one host at most", "--principal User:NAME")
     if not named or not operations:
@@ -103,6 +87,47 @@ def cases_of(
 
 def explain(rules: Iterable[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
     """Pure: what the brokers decide, and why."""
+    rules = [rule for rule in rules if _concerns(rule, case)]
+    general = _explain_request(rules, case, settings)
+    hosts = {rule.host for rule in rules if rule.principal in (case.principal, ANYONE)} - {ANYWHERE}
+    narrower = [case._replace(host=host) for host in sorted(hosts) if not case.host or includes(case.host, host)]
+    by_host = [_explain_request(rules, narrow, settings) for narrow in narrower]
+    exceptions = [answer for answer in by_host if answer.allowed != general.allowed]
+    if not exceptions:
+        return general
+    listed = ", ".join(f"{ANSWERS[answer.allowed]} from {answer.case.host}" for answer in exceptions)
+    applying = dict.fromkeys(rule for answer in (*exceptions, general) for rule in answer.rules)
+    reason = f"it depends on the host: {listed}, otherwise {ANSWERS[general.allowed]}"
+    return Explanation(case, None, reason, tuple(applying), ())
+
+
+def _concerns(rule: Rule, case: AccessCase) -> bool:
+    resources = (case.resource_type, case.resource_name), ("cluster", CLUSTER_NAME)
+    return Filter(resources=resources, pattern_type="match").matches(rule)
+
+
+def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
+    """The answer for one host. A right on the cluster is enough for some requests, whatever the resource's ACLs say."""
+    own = _explain_right(rules, case, settings)
+    for alternative in _alternatives(case):
+        wider = _explain_right(rules, alternative, settings)
+        if wider.allowed and own.allowed:
+            return own._replace(rules=own.rules + wider.rules, changes=own.changes + wider.changes)
+        if wider.allowed or (wider.allowed is None and own.allowed is False):
+            reason = f"{alternative.operation} on the cluster is enough, and there {wider.reason}"
+            changes = wider.changes if wider.allowed else own.changes
+            return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes)
+    return own
+
+
+def _alternatives(case: AccessCase) -> Iterator[AccessCase]:
+    api_key = _API_KEYS.get((case.operation, case.resource_type))
+    for [(operation, resource)] in () if api_key is None else need_of(api_key).any_of:
+        if resource is AclResource.CLUSTER:
+            yield AccessCase(case.principal, case.host, word_of("operation", operation), "cluster", CLUSTER_NAME)
+
+
+def _explain_right(rules: Sequence[Rule], case: AccessCase, settings: AuthorizerSettings) -> Explanation:
     by_entry = {_entry(rule): rule for rule in rules}
     question = AclQuestion(
         case.principal,
@@ -122,9 +147,9 @@ def explain(rules: Iterable[Rule], case: AccessCase, settings: AuthorizerSetting
     if decision.entry is not None:
         reason = "an ACL allows it" if allowed else "an ACL denies it"
     if settings.allow_without_acl is None and not index.covers(question.resource, question.name) and not allowed:
-        allowed, reason = None, f"no ACL is for this resource, so {_DEFAULT} decides"
+        allowed, reason = None, f"no ACL is for this resource, so {ALLOW_WITHOUT_ACL} decides"
     elif allowed is False and settings.super_users is None:
-        reason += f", unless the principal is one of {_SUPER_USERS}"
+        reason += f", unless the principal is one of {SUPER_USERS}"
     if case.principal in (settings.super_users or ()):
         return Explanation(case, True, reason, (), ())
     return Explanation(case, allowed, reason, deciding, tuple(_changes(by_entry, question, case, allowed)))
@@ -148,6 +173,12 @@ def _changes(
     """The fewest ACLs to revoke and grant; a denying one is granted where several, or ACLs for others too, allow it."""
     applying = list(AclIndex(by_entry).applying(question))
     own = Rule(case.principal, case.host or ANYWHERE, *case[3:5], "literal", case.operation, "allow")
+    if allowed and case.operation not in OPERATIONS[case.resource_type]:
+        # Only `all` gives or denies this right, so revoking it is the smaller change.
+        yield from (_command("revoke", by_entry[entry]) for entry in applying)
+        if not applying:
+            yield _command("grant", own._replace(operation="all", permission="deny"))
+        return
     if allowed:
         only = by_entry[applying[0]] if len(applying) == 1 else None
         if only == own and AclIndex(entry for entry in by_entry if entry != applying[0]).covers(*question[3:]):

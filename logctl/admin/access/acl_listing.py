@@ -13,6 +13,8 @@ if TYPE_CHECKING:
     from logctl.admin.access.acl_explanations import Explanation
     from logctl.admin.access.acl_rules import Rule
 
+ANSWERS = {True: "allowed", False: "denied", None: "unknown"}
+
 
 class ListedAcl(TypedDict):
     name: Annotated[str, "the whole ACL in words"]
@@ -47,14 +49,14 @@ class AppliedAcl(ListedAcl):
 
 class ExplainedAccess(TypedDict):
     name: Annotated[str, "the question in words"]
-    allowed: Annotated[bool | None, "null: it depends on a setting that the brokers do not show"]
+    allowed: Annotated[bool | None, "null: it depends on the host, or on a setting that the brokers do not show"]
     reason: str
     acls: Annotated[list[AppliedAcl], "the ACLs that apply, the deciding one first"]
     changes: Annotated[list[str], "the commands that would turn the answer, all of them together"]
 
 
 def _answer(item: Mapping[str, Any]) -> str:
-    answer = {True: "allowed", False: "denied", None: "unknown"}[item["allowed"]]
+    answer = ANSWERS[item["allowed"]]
     aim = "deny" if item["allowed"] else "allow"
     ways = "".join(f"  to {aim} it: {neutral(command)}\n" for command in item["changes"])
     return f"{neutral(item['name'])}: {answer} ({neutral(item['reason'])})\n{ways}"

@@ -15,6 +15,7 @@ from logctl.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME as CLUSTER_NAME
 from logctl.security.acl import AclOperation as _Operation
 from logctl.security.acl import AclResource as _Resource
+from logctl.security.addresses import java_spelling, network_of
 
 ANYONE: Final = "User:*"
 ANYWHERE: Final = "*"
@@ -65,7 +66,8 @@ def word_from(what: str, text: str) -> str:
 
 
 class Rule(NamedTuple):
-    """One access rule. `principal`: 'User:alice'; `host`: an address or '*'; `pattern_type`: literal or prefixed."""
+    """One access rule. `principal`: 'User:alice'; `host`: an address, a range or '*'; `pattern_type`: literal or
+    prefixed."""
 
     principal: str
     host: str
@@ -130,7 +132,7 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
         raise UsageError(f"a rule's pattern is literal or prefixed, not {pattern}")
     literally = pattern == "literal" and given is not None
     for kind, name in names:
-        if name == ANYWHERE or "*" not in name or (literally and kind != "topic"):
+        if name.strip() == ANYWHERE or "*" not in name or (literally and kind != "topic"):
             continue
         stem = name.rstrip("*")
         hint = "ACLs are for one name, for every one ('*'), or with --pattern prefixed for those that begin so"
@@ -141,14 +143,28 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
 
 
 def check_literal(principals: Iterable[str], hosts: Iterable[str]) -> None:
-    """Raises UsageError for principals and hosts that are written as patterns: Kafka compares both as a whole."""
+    """Raises UsageError for principals that are written as patterns, and for hosts that no client can match."""
     for principal in principals:
         check_principal(principal)
         if principal.endswith("*") and principal.partition(":")[2] != ANYWHERE:
             raise UsageError(f"{principal} would be one user of that name, not a pattern", f"everyone is {ANYONE}")
     for host in hosts:
-        if host != ANYWHERE and set(host) & set("*/"):
-            raise UsageError(f"{host} is not the address of a host", "name each one; without a host it is anywhere")
+        if host != ANYWHERE and network_of(host) is None:
+            raise UsageError(
+                f"{host} is not the address of a host, nor a range of addresses",
+                "ACLs never match host names: write 10.0.0.7 or 10.0.0.0/8; without a host an ACL holds from anywhere",
+            )
+
+
+def ineffective(rule: Rule) -> str:
+    """Why an ACL that Kafka stores would miss the clients that it seems to name; empty when there is no doubt."""
+    if rule.host != ANYWHERE and network_of(rule.host) is None:
+        return "its host is no IP address or range, and ACLs never match host names"
+    if rule.host != java_spelling(rule.host):
+        return f"Apache Kafka matches this address only when it is written {java_spelling(rule.host)}"
+    if any(name != name.strip() for name in (*rule.principal.split(":", 1), rule.resource_name)):
+        return "a name begins or ends with white space, which counts as part of the name"
+    return ""
 
 
 def _word(text: str) -> str:
@@ -180,7 +196,7 @@ class Filter(NamedTuple):
     def matches(self, rule: Rule) -> bool:
         return (
             (not self.principals or rule.principal in self.principals)
-            and (not self.hosts or rule.host in self.hosts)
+            and (not self.hosts or java_spelling(rule.host) in map(java_spelling, self.hosts))
             and (not self.operations or rule.operation in self.operations)
             and self.permission in ("any", rule.permission)
             and self._on(rule)
@@ -230,10 +246,13 @@ def rules_for(
     operations: Iterable[str],
     pattern_type: str = "literal",
 ) -> list[Rule]:
-    """Every principal, every resource (type and name), every operation. The cluster is always meant literally."""
+    """Every principal, every resource (type and name), every operation. The cluster is always meant literally.
+    White space around a name is dropped."""
     wanted = list(operations) or ["all"]
     return [
-        Rule(principal, host, kind, name, "literal" if kind == "cluster" else pattern_type, operation, permission)
+        Rule(
+            principal, host, kind, name.strip(), "literal" if kind == "cluster" else pattern_type, operation, permission
+        )
         for kind, name in resources
         for permission, principal, host in who.each()
         for operation in wanted

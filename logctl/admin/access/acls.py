@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.access.acl_rules import Filter, Rule, code_of, rule_from, word_of
+from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, rule_from, word_of
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
 from logctl.admin.cluster.capabilities import need
@@ -106,7 +106,8 @@ class Grant(NamedTuple):
         missing = [rule for rule in wanted if rule not in present]
         notes = tuple(f"{rule} exists already" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
-        warnings = tuple(_lockouts(missing, present))
+        doubts = (f"{rule} may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
+        warnings = (*doubts, *_lockouts(missing, present))
         plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
 
@@ -148,9 +149,7 @@ class RevokeRules(NamedTuple):
     rules: tuple[Rule, ...]
 
     def check(self) -> None:
-        """Raises UsageError for a rule that means nothing."""
-        for rule in self.rules:
-            rule.check()
+        """Any ACL that a cluster has stored can be removed, also one that means nothing."""
 
     def wants(self) -> Wants:
         return Wants(looks=(EVERY,))

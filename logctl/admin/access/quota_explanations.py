@@ -9,11 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from logctl.admin.access.quotas import LIMITS, Quota, Subject, in_order
+from logctl.admin.access.quotas import LIMITS, Quota, Subject
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.errors import LogctlError, UsageError
-from logctl.security.quotas import IP, Names, client, matches
+from logctl.security.addresses import network_of
+from logctl.security.quotas import IP, Names, address, client, matches, normalized
 
 
 class AppliedLimit(NamedTuple):
@@ -45,16 +46,19 @@ def names_of(user: str | None, client_id: str | None, ip: str | None) -> Names:
         raise UsageError("--ip is explained by itself", "without --user and --client")
     if ip is None and user is None and client_id is None:
         raise UsageError("no client was named", "--user NAME --client ID, or --ip ADDRESS")
-    return {IP: ip} if ip is not None else client("ANONYMOUS" if user is None else user, client_id or "")
+    if ip is not None and ("/" in ip or network_of(ip) is None):
+        raise UsageError(f"--ip {ip}: this is not an IP address", "name the address of one client")
+    return address(ip) if ip is not None else client("ANONYMOUS" if user is None else user, client_id or "")
 
 
 def explain(quotas: Iterable[Quota], names: Names, observed: Mapping[str, ObservedRate]) -> list[ExplainedQuota]:
     """Every kind of limit that there is for a client, or for an address."""
-    by_entity = {tuple(sorted(quota.subject.parts)): quota.limits for quota in quotas}
+    stored = {normalized(tuple(sorted(quota.subject.parts))): quota for quota in quotas}
+    by_entity = {entity: quota.limits for entity, quota in stored.items()}
     return [
         ExplainedQuota(
             key,
-            tuple(AppliedLimit(Subject(in_order(one.entity)), one.limit) for one in matches(by_entity, key, names)),
+            tuple(AppliedLimit(stored[one.entity].subject, one.limit) for one in matches(by_entity, key, names)),
             observed.get(key),
         )
         for key in LIMITS

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import math
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
@@ -21,6 +21,7 @@ from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.configs.amounts import is_small_rate, size_factor, small_rate_warning
 from logctl.admin.topics.topics import near_names, or_near
 from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.security.quotas import normalized, user_of
 from logctl.wire import errors
 
 EVERY: Final = Resource("quota", "*")
@@ -81,6 +82,13 @@ class Subject(NamedTuple):
             )
         if any(name == "" for _, name in self.parts):
             raise UsageError("a name is empty", "for those without a quota of their own: --user-defaults, ...")
+
+
+def principal_warnings(user: str | None) -> tuple[str, ...]:
+    """The warning about a user's name that is written as the principal of an ACL."""
+    if user is None or not user.startswith("User:"):
+        return ()
+    return (f"quotas name users without 'User:', so a quota of {user} does not limit the user {user_of(user)}",)
 
 
 def _word(text: str) -> str:
@@ -249,6 +257,8 @@ class ChangeQuota(NamedTuple):
         return Wants(looks=(self.subject.resource, EVERY))
 
     def plan(self, snapshot: Snapshot) -> Plan:
+        if (stored := _as_stored(self.subject, quotas_seen(snapshot))) != self.subject:
+            return self._replace(subject=stored).against(quotas_seen(snapshot)[stored], snapshot.cluster_id)
         state = snapshot.states.get(self.subject.resource)
         plan = self.against({} if state is None else state["limits"], snapshot.cluster_id)
         others = [str(subject) for subject in quotas_seen(snapshot)]
@@ -265,6 +275,8 @@ class ChangeQuota(NamedTuple):
         before = {key: exact(limits[key]) if key in limits else None for key in needed}
         change = Change(self.subject.resource, {"limits": before}, {"limits": needed})
         step, doubts = self._step(before, needed), tuple(_doubts(needed))
+        if any(needed.values()):
+            doubts += principal_warnings(dict(self.subject.parts).get("user"))
         return Plan(title, (change,), (step,), notes, doubts, cluster_id, Wants(looks=(self.subject.resource,)))
 
     def _already(self, key: str) -> str:
@@ -286,6 +298,13 @@ class ChangeQuota(NamedTuple):
         return Step("quota.change", sentence, arguments, _risk(needed), (self.subject.resource,), undo)
 
 
+def _as_stored(subject: Subject, stored: Collection[Subject]) -> Subject:
+    """The subject with its address spelt as the cluster has it, so that an address never gets two quotas."""
+    if subject in stored or subject.parts[0][0] != "ip":
+        return subject
+    return next((other for other in stored if normalized(other.parts) == normalized(subject.parts)), subject)
+
+
 class ImportQuotas(NamedTuple):
     """Give several subjects the limits named; whatever else they have stays."""
 
@@ -300,7 +319,8 @@ class ImportQuotas(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         now = quotas_seen(snapshot)
-        plans = [ChangeQuota(*one).against(now.get(one.subject, {}), snapshot.cluster_id) for one in self.quotas]
+        wanted = [ChangeQuota(_as_stored(subject, now), limits) for subject, limits in self.quotas]
+        plans = [quota.against(now.get(quota.subject, {}), snapshot.cluster_id) for quota in wanted]
         changes = tuple(change for plan in plans for change in plan.changes)
         return Plan(
             f"import quotas of {len(self.quotas)} subjects",

@@ -29,7 +29,7 @@ class UserRequest(NamedTuple):
 
     name: str
     password: str
-    mechanism: str
+    mechanism: str | None
     iterations: int = DEFAULT_ITERATIONS
     is_new: bool = False
 

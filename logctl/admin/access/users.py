@@ -12,6 +12,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.access.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
 from logctl.admin.cluster.capabilities import need
@@ -25,6 +26,9 @@ from logctl.wire import errors
 
 EVERY: Final = Resource("user", "*")
 """Looking at it shows every user: {'users': {name: {'mechanisms': {...}}}}."""
+
+LOGIN_SETTINGS: Final = Resource("login-settings", "brokers")
+"""Looking at it shows {'mechanisms': [...] or None, 'super_users': [...]}, as far as a broker shows these."""
 
 MECHANISMS: Final = {"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
 _NAMES: Final = {number: name for name, number in MECHANISMS.items()}
@@ -88,6 +92,23 @@ def observe_users(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) 
     return ObservedStates(states, found.failures)
 
 
+def observe_login_settings(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
+    super_users = sorted(read_settings(cluster, deadline).super_users or ())
+    state = {"mechanisms": enabled_mechanisms(cluster, deadline), "super_users": super_users}
+    return ObservedStates(dict.fromkeys(names, state), {})
+
+
+def _enabled(snapshot: Snapshot) -> list[str]:
+    """The SCRAM mechanisms that listeners may offer: all of them where the brokers do not show the setting."""
+    enabled = (snapshot.states.get(LOGIN_SETTINGS) or {}).get("mechanisms", ())
+    return [name for name in MECHANISMS if enabled is None or name in enabled]
+
+
+def default_mechanisms(snapshot: Snapshot) -> list[str]:
+    """The mechanisms of a new user for which none is named."""
+    return _enabled(snapshot) or ["SCRAM-SHA-256"]
+
+
 def users_seen(snapshot: Snapshot) -> dict[str, User]:
     """All users of a snapshot that looked at EVERY."""
     state = snapshot.states.get(EVERY)
@@ -99,15 +120,17 @@ def users_seen(snapshot: Snapshot) -> dict[str, User]:
 
 
 class Credential(NamedTuple):
-    """How a user shall log in. `password`: the secret itself, or where it is found: 'env:NAME' or the like."""
+    """How a user shall log in. `password`: the secret itself, or where it is found: 'env:NAME' or the like.
+    `mechanism` None: all that the user has, or for a new user all that the cluster has enabled."""
 
     password: Secret | str
-    mechanism: str = "SCRAM-SHA-256"
+    mechanism: str | None = None
     iterations: int = DEFAULT_ITERATIONS
 
     def check(self) -> None:
         """Raises UsageError for what Kafka would refuse."""
-        check_mechanism(self.mechanism)
+        if self.mechanism is not None:
+            check_mechanism(self.mechanism)
         if not LEAST_ITERATIONS <= self.iterations <= MOST_ITERATIONS:
             raise UsageError(
                 f"{self.iterations} iterations: Kafka takes {LEAST_ITERATIONS} to {MOST_ITERATIONS}",
@@ -118,9 +141,12 @@ class Credential(NamedTuple):
         if isinstance(self.password, str) and not is_reference(self.password):
             raise UsageError("a password is not written where others can read it", PLACES)
 
-    def arguments(self, name: str) -> dict[str, Any]:
+    def arguments(self, name: str, mechanisms: Sequence[str] = ()) -> dict[str, Any]:
+        """Of the step that sets the password for these mechanisms, or for the credential's own."""
         held = "password" if isinstance(self.password, Secret) else "password_from"
-        return {"name": name, "mechanism": self.mechanism, "iterations": self.iterations, held: self.password}
+        first, *further = mechanisms or [self.mechanism]
+        arguments = {"name": name, "mechanism": first, "iterations": self.iterations, held: self.password}
+        return {**arguments, "further_mechanisms": further} if further else arguments
 
 
 def check_mechanism(mechanism: str) -> None:
@@ -148,7 +174,7 @@ class CreateUser(NamedTuple):
         self.credential.check()
 
     def wants(self) -> Wants:
-        return Wants(looks=(Resource("user", self.name),))
+        return Wants(looks=(Resource("user", self.name), LOGIN_SETTINGS))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         resource = self.wants().looks[0]
@@ -157,12 +183,17 @@ class CreateUser(NamedTuple):
             raise OperationFailed(
                 f"user {self.name} exists already", f"to give it another password: `logctl user alter {self.name}`"
             )
-        after = {"mechanisms": {self.credential.mechanism: self.credential.iterations}}
+        credential = self.credential
+        mechanisms = [credential.mechanism] if credential.mechanism else default_mechanisms(snapshot)
+        change = Change(resource, None, {"mechanisms": dict.fromkeys(mechanisms, credential.iterations)})
         undo = Undo("user.delete", f"delete user {self.name}", {"name": self.name}, Risk.DISRUPTIVE)
-        sentence = f"create user {self.name} with a password ({_told(self.credential)})"
-        step = Step("user.set", sentence, self.credential.arguments(self.name), Risk.SAFE, (resource,), undo)
-        change = Change(resource, None, after)
-        return Plan(f"create user {self.name}", (change,), (step,), (), (), snapshot.cluster_id, self.wants())
+        sentence = f"create user {self.name} with a password ({_described(mechanisms, credential)})"
+        step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), Risk.SAFE, (resource,), undo)
+        warnings = _not_enabled(mechanisms, snapshot)
+        if f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
+            warnings += (f"User:{self.name} is in super.users: this user may do everything, whatever the ACLs say",)
+        wants = Wants(looks=(resource,))
+        return Plan(f"create user {self.name}", (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 
 
 class AlterUser(NamedTuple):
@@ -177,22 +208,26 @@ class AlterUser(NamedTuple):
         self.credential.check()
 
     def wants(self) -> Wants:
-        return Wants(looks=(EVERY,))
+        return Wants(looks=(EVERY, LOGIN_SETTINGS))
 
     def plan(self, snapshot: Snapshot) -> Plan:
         user = _existing(snapshot, self.name)
-        resource, mechanism = Resource("user", self.name), self.credential.mechanism
-        before = {"mechanisms": {mechanism: user.mechanisms.get(mechanism)}}
-        change = Change(resource, before, {"mechanisms": {mechanism: self.credential.iterations}})
-        fresh = mechanism not in user.mechanisms
-        undo = None
+        resource, credential = Resource("user", self.name), self.credential
+        mechanisms = [credential.mechanism] if credential.mechanism else list(user.mechanisms)
+        before = {"mechanisms": {name: user.mechanisms.get(name) for name in mechanisms}}
+        change = Change(resource, before, {"mechanisms": dict.fromkeys(mechanisms, credential.iterations)})
+        fresh = mechanisms[0] not in user.mechanisms
+        undo, warnings = None, _not_enabled(mechanisms, snapshot)
         if fresh:
-            what = {"name": self.name, "mechanisms": [mechanism]}
-            undo = Undo("user.delete", f"take {mechanism} from user {self.name}", what, Risk.DISRUPTIVE)
-        sentence = f"give user {self.name} {'a' if fresh else 'another'} password ({_told(self.credential)})"
-        risk = Risk.SAFE if fresh else Risk.DISRUPTIVE
-        step = Step("user.set", sentence, self.credential.arguments(self.name), risk, (resource,), undo)
-        warnings = () if fresh else ("clients that use the old password fail when they next connect",)
+            arguments = {"name": self.name, "mechanisms": mechanisms}
+            undo = Undo("user.delete", f"take {mechanisms[0]} from user {self.name}", arguments, Risk.DISRUPTIVE)
+        elif kept := ", ".join(name for name in user.mechanisms if name not in mechanisms):
+            warnings += (f"the old password for {kept} still logs in; leave out --mechanism to replace it too",)
+        else:
+            warnings += ("clients that use the old password fail when they next connect",)
+        article, risk = ("a", Risk.SAFE) if fresh else ("another", Risk.DISRUPTIVE)
+        sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"
+        step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), risk, (resource,), undo)
         wants = Wants(looks=(resource,))
         return Plan(f"alter user {self.name}", (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 
@@ -257,8 +292,16 @@ def _raise_failure(snapshot: Snapshot, name: str) -> None:
         raise snapshot.failures[name]
 
 
-def _told(credential: Credential) -> str:
-    return f"{credential.mechanism}, {credential.iterations} iterations"
+def _described(mechanisms: Sequence[str], credential: Credential) -> str:
+    return f"{' and '.join(mechanisms)}, {credential.iterations} iterations"
+
+
+def _not_enabled(mechanisms: Sequence[str], snapshot: Snapshot) -> tuple[str, ...]:
+    """The warning about a password that no listener asks for, on a cluster that has SCRAM logins."""
+    enabled = _enabled(snapshot)
+    if not enabled or set(mechanisms) & set(enabled):
+        return ()
+    return (f"{mechanisms[0]} is not in sasl.enabled.mechanisms: a login needs a password for {enabled[0]}",)
 
 
 # -- the actions of the steps ------------------------------------------------------------------------------------------
@@ -274,14 +317,20 @@ def set_password(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
     )
 
     need(cluster, "AlterUserScramCredentials", deadline)
-    name, mechanism, iterations = arguments["name"], arguments["mechanism"], arguments["iterations"]
+    name, iterations = arguments["name"], arguments["iterations"]
     if dry:
         return {}
     password = _password(arguments)
-    salt = os.urandom(_SALT_BYTES)
-    salted = salted_password(mechanism, password.reveal(), salt, iterations)
-    entry = ScramCredentialUpsertion(name, MECHANISMS[mechanism], iterations, salt, salted)
-    return _alter(cluster, AlterUserScramCredentialsRequest(upsertions=[entry]), "set a password of", deadline)
+    # Apache Kafka takes one change of a user in a request.
+    for mechanism in (arguments["mechanism"], *arguments.get("further_mechanisms", ())):
+        salt = os.urandom(_SALT_BYTES)
+        salted = salted_password(mechanism, password.reveal(), salt, iterations)
+        entry = ScramCredentialUpsertion(name, MECHANISMS[mechanism], iterations, salt, salted)
+        request = AlterUserScramCredentialsRequest(upsertions=[entry])
+        outcomes = _alter(cluster, request, f"set the {mechanism} password of", deadline)
+        if any(outcomes.values()):
+            break
+    return outcomes
 
 
 def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:

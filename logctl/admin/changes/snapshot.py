@@ -59,6 +59,7 @@ OBSERVERS: Final = {
     "group": "logctl.admin.groups.changes:observe_groups",
     "member": "logctl.admin.groups.members:observe_members",
     "user": "logctl.admin.access.users:observe_users",
+    "login-settings": "logctl.admin.access.users:observe_login_settings",
     "security": "logctl.admin.access.securing:observe_stages",
     "token": "logctl.admin.access.tokens:observe_tokens",
     "token-file": "logctl.admin.access.tokens:observe_token_files",

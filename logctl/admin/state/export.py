@@ -109,7 +109,8 @@ def _quotas(
 def quota_document(quota: Quota) -> dict[str, Any]:
     """As a state file has it: {'user': 'alice', 'limits': {'producer_byte_rate': 10485760}}."""
     names = {"user": "user", "client-id": "client_id", "ip": "ip"}
-    subject = {names[kind]: DEFAULT if name is None else name for kind, name in quota.subject.parts}
+    special: dict[str | None, object] = {None: DEFAULT, DEFAULT: {"name": DEFAULT}}
+    subject = {names[kind]: special.get(name, name) for kind, name in quota.subject.parts}
     return {**subject, "limits": {key: exact(value) for key, value in quota.limits.items()}}
 
 

@@ -255,8 +255,9 @@ def _topics(value: Value) -> list[DeclaredTopic]:
 
 
 def _setting(name: str, value: Value) -> str:
+    text = value.value_text()
     try:
-        return plain_setting(name, value.value_text())
+        return plain_setting(name, text)
     except UsageError as error:
         raise value.wrong(error.message.removeprefix(f"{name}: "), error.hint) from None
 
@@ -290,8 +291,9 @@ def _literal(value: Value, kind: str, name: str) -> str:
 
 
 def _word(value: Value, what: str) -> str:
+    text = value.text()
     try:
-        return word_from(what, value.text())
+        return word_from(what, text)
     except UsageError as error:
         raise value.wrong(error.message, error.hint) from None
 
@@ -299,16 +301,23 @@ def _word(value: Value, what: str) -> str:
 def _quotas(value: Value) -> list[DeclaredQuota]:
     fields = value.fields(("user", "client_id", "ip", "limits"), required=("limits",))
     named = {"user": "user", "client_id": "client-id", "ip": "ip"}
-    texts = [(kind, fields[name].text()) for name, kind in named.items() if name in fields]
-    subject = Subject(in_order((kind, None if text == DEFAULT else text) for kind, text in texts))
+    subject = Subject(in_order((kind, _entity_name(fields[name])) for name, kind in named.items() if name in fields))
     limits: dict[str, float] = {}
     for key, one in fields["limits"].pairs().items():
+        text = one.text()
         try:
-            limits[key] = parse_limit(key, one.text())
+            limits[key] = parse_limit(key, text)
         except UsageError as error:
             raise one.wrong(error.message, error.hint) from None
     _checked(value, ChangeQuota(subject, dict(limits)))
     return [DeclaredQuota(subject, limits)]
+
+
+def _entity_name(value: Value) -> str | None:
+    """None for the default entity. A client that is itself named <default> is written {name: <default>}."""
+    if value.is_mapping:
+        return value.fields(("name",), required=("name",))["name"].text()
+    return None if value.text() == DEFAULT else value.text()
 
 
 def _users(value: Value) -> list[DeclaredUser]:
@@ -317,7 +326,7 @@ def _users(value: Value) -> list[DeclaredUser]:
     iterations = fields["iterations"].whole(1) if "iterations" in fields else users.DEFAULT_ITERATIONS
     password = fields["password"].text() if "password" in fields else None
     user = DeclaredUser(fields["name"].text(), mechanisms, password, iterations)
-    for mechanism in mechanisms or ("SCRAM-SHA-256",):
+    for mechanism in mechanisms or users.MECHANISMS:
         _checked(value, users.CreateUser(user.name, users.Credential(password or "env:ANY", mechanism, iterations)))
     return [user]
 

@@ -73,6 +73,8 @@ class ApplyState(NamedTuple):
         for kind, every in (("acls", acls.EVERY), ("quotas", quotas.EVERY), ("users", users.EVERY)):
             if self.declared.of(kind) or self.declared.scoped(kind):
                 looks.append(every)
+        if self.declared.of("users"):
+            looks.append(users.LOGIN_SETTINGS)
         return Wants(topics, configs=topics != (), looks=tuple(looks))
 
     def plan(self, snapshot: Snapshot) -> Plan:
@@ -340,7 +342,7 @@ def _compare_user(part: KindPlan, item: Item, user: users.User | None, snapshot:
     have = user.mechanisms if user is not None else {}
     missing = [one for one in wanted.mechanisms if one not in have]
     if user is None and not missing:
-        missing = ["SCRAM-SHA-256"]
+        missing = users.default_mechanisms(snapshot)
     if missing and wanted.password is None:
         what = "does not exist" if user is None else f"has no {' and no '.join(missing)}"
         verb = "create" if user is None else "alter"

@@ -73,14 +73,15 @@ def list_command(session: Session, wanted: Arguments, pattern: AnyPattern = "any
 def explain_command(session: Session, wanted: Arguments) -> View:
     """Show whether a principal may do something: the ACL that decides, those it shadows, and how to turn the answer.
 
-    Without --host only ACLs count that hold from anywhere.
+    Without --host the answer is unknown where it depends on the client's address.
 
     \b
     Example:
       logctl acl explain --principal User:alice --operation read --topic orders
     """
+    from logctl.admin.access.access_settings import read_settings
     from logctl.admin.access.acl_arguments import operations_of, resources_of
-    from logctl.admin.access.acl_explanations import cases_of, explain, read_settings
+    from logctl.admin.access.acl_explanations import cases_of, explain
     from logctl.admin.access.acl_rules import Filter
     from logctl.admin.access.acls import list_rules
 

@@ -91,9 +91,11 @@ def explain_command(session: Session, whose: Arguments) -> View:
       logctl quota explain --user alice --client reports
     """
     from logctl.admin.access.quota_explanations import explain, names_of, observe
-    from logctl.admin.access.quotas import list_quotas
+    from logctl.admin.access.quotas import list_quotas, principal_warnings
 
     names = names_of(whose["user"], whose["client"], whose["ip"])
+    for warning in principal_warnings(whose["user"]):
+        session.front_end.warn(warning)
     session.cluster.refresh(session.deadline)
     quotas = list_quotas(session.cluster, session.deadline)
     observed, failures = observe(session.cluster, names, session.deadline)
@@ -144,11 +146,12 @@ def export_command(session: Session, form: DocumentForm = Format.YAML) -> None:
 def _found(session: Session, whose: Arguments) -> list[Quota]:
     from logctl.admin.access.quotas import list_quotas, parts_of
     from logctl.admin.topics.topics import or_near
+    from logctl.security.quotas import normalized
 
-    named = parts_of(**whose)
+    named = normalized(tuple(parts_of(**whose)))
     session.cluster.refresh(session.deadline)
     quotas = list_quotas(session.cluster, session.deadline)
-    found = [quota for quota in quotas if all(part in quota.subject.parts for part in named)]
+    found = [quota for quota in quotas if all(part in normalized(quota.subject.parts) for part in named)]
     if quotas and not found:
         there = {name for quota in quotas for _, name in quota.subject.parts if name is not None}
         output.note(or_near("no quota matches", [name for _, name in named if name is not None], there))

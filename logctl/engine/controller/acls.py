@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from logctl.engine.controller.decision import Controller, Decision
+from logctl.security.addresses import network_of
 from logctl.wire import errors
 from logctl.wire.access_control import (
     ANY,
@@ -31,6 +32,8 @@ from logctl.wire.stored.remove_access_control_entry_record import RemoveAccessCo
 CHANGES_MAX: Final = 10_000
 """As many entries one request may create or delete."""
 
+_RANGES_SINCE_LEVEL: Final = 32
+_RANGES_TOO_EARLY: Final = "An ACL for a range of addresses needs metadata.version 4.4-IV1 or later"
 _RESOURCES: Final = frozenset(AclResource) - {ANY}
 _OPERATIONS: Final = frozenset(AclOperation) - {ANY}
 _PERMISSIONS: Final = frozenset(AclPermission) - {ANY}
@@ -56,6 +59,9 @@ def create_acls(controller: Controller, request: CreateAclsRequest) -> Decision[
         objection = _objection(entry)
         if objection:
             results.append(AclCreationResult(errors.INVALID_REQUEST, objection))
+            continue
+        if "/" in entry.host and controller.image.metadata_version < _RANGES_SINCE_LEVEL:
+            results.append(AclCreationResult(errors.UNSUPPORTED_VERSION, _RANGES_TOO_EARLY))
             continue
         if entry not in known:
             known.add(entry)
@@ -85,6 +91,10 @@ def _objection(entry: AccessControlEntry) -> str:
         return f"The only resource of type CLUSTER is named {CLUSTER_NAME}"
     if ":" not in entry.principal:
         return f"{entry.principal} is no principal: its type is missing, as in User:{entry.principal}"
+    if not entry.host:
+        return "The host of an ACL must not be empty"
+    if "/" in entry.host and network_of(entry.host) is None:
+        return f"{entry.host} is not a range of addresses in CIDR notation, such as 10.0.0.0/8"
     return ""
 
 

@@ -44,7 +44,7 @@ def test_a_user_comes_changes_and_goes(
     changed = "user", "alter", name, "--password", "env:PASSWORD_OF_ALICE", "--iterations", "5000"
     logctl(*changed, env=env, code=5)
     logctl(*changed, "-y", env=env)
-    settles(lambda: seen_by(reference, name), {"SCRAM-SHA-256": 5000, "SCRAM-SHA-512": 4096})
+    settles(lambda: seen_by(reference, name), {"SCRAM-SHA-256": 5000, "SCRAM-SHA-512": 5000})
     logctl("user", "delete", name, "--mechanism", "SCRAM-SHA-256", code=5)
     logctl("user", "delete", name, "--mechanism", "SCRAM-SHA-256", "-y")
     settles(lambda: seen_by(reference, name), {"SCRAM-SHA-512": 4096})

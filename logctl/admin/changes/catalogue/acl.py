@@ -16,9 +16,9 @@ Names = tuple[str, ...]
 Allowed = Annotated[Names, Argument("The principal that is allowed.", "User:NAME", also=("--allow-principal",))]
 Denied = Annotated[Names, Argument("The principal that is denied.", "User:NAME")]
 AllowedHosts = Annotated[
-    Names, Argument("From where it is allowed; anywhere by default.", "ADDRESS", also=("--allow-host",))
+    Names, Argument("Allow from this IP address or range; anywhere by default.", "ADDRESS", also=("--allow-host",))
 ]
-DeniedHosts = Annotated[Names, Argument("From where it is denied; anywhere by default.", "ADDRESS")]
+DeniedHosts = Annotated[Names, Argument("Deny from this IP address or range; anywhere by default.", "ADDRESS")]
 Operations = Annotated[Names, Argument("read, write, describe, ... or all.", "OPERATION")]
 Topics = Annotated[Names, Argument("On this topic; '*' for every one.", "TOPIC")]
 Groups = Annotated[Names, Argument("On this group.", "GROUP")]

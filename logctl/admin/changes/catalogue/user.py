@@ -20,7 +20,7 @@ Password = Annotated[
         "PLACE",
     ),
 ]
-Mechanism = Annotated[str, Argument("SCRAM-SHA-256 or SCRAM-SHA-512.", "NAME")]
+_MECHANISMS = "SCRAM-SHA-256 or SCRAM-SHA-512"
 Iterations = Annotated[
     int | None, Argument("Rounds of the key derivation, 4096 to 16384; 8192 if not given.", "N")
 ]
@@ -31,7 +31,9 @@ def create(
     name: Name,
     *,
     password: Password = "prompt:",
-    mechanism: Mechanism = "SCRAM-SHA-256",
+    mechanism: Annotated[
+        str | None, Argument(f"{_MECHANISMS}; by default each that the cluster has enabled, or else the first.", "NAME")
+    ] = None,
     iterations: Iterations = None,
 ) -> Unresolved:
     """Create a user that can log in with a password.
@@ -42,7 +44,7 @@ def create(
     from logctl.admin.access.users import DEFAULT_ITERATIONS
 
     rounds = DEFAULT_ITERATIONS if iterations is None else iterations
-    return UserRequest(name, password, mechanism.upper(), rounds, is_new=True)
+    return UserRequest(name, password, mechanism and mechanism.upper(), rounds, is_new=True)
 
 
 @change(risk=Risk.DISRUPTIVE, example={"name": "alice", "password": "file:/run/secrets/alice"})
@@ -50,7 +52,7 @@ def alter(
     name: Name,
     *,
     password: Password = "prompt:",
-    mechanism: Mechanism = "SCRAM-SHA-256",
+    mechanism: Annotated[str | None, Argument(f"{_MECHANISMS}; by default each that the user has.", "NAME")] = None,
     iterations: Iterations = None,
 ) -> Unresolved:
     """Give a user another password, or one for another mechanism.
@@ -61,7 +63,7 @@ def alter(
     from logctl.admin.access.users import DEFAULT_ITERATIONS
 
     rounds = DEFAULT_ITERATIONS if iterations is None else iterations
-    return UserRequest(name, password, mechanism.upper(), rounds)
+    return UserRequest(name, password, mechanism and mechanism.upper(), rounds)
 
 
 @change(risk=Risk.DESTRUCTIVE, example={"name": "alice"})

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from logctl.engine.broker.request import Request
-from logctl.security.quotas import IP, client
+from logctl.security.quotas import address, client
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.describe_quota_usage import (
@@ -30,7 +30,7 @@ def handle(broker: Broker, request: Request[DescribeQuotaUsageRequest], now_ms: 
     body = request.body
     if (body.ip is None) == (body.user is None or body.client_id is None):
         raise WireError(errors.INVALID_REQUEST, "A user with a client id is needed, or an address")
-    names = client(body.user or "", body.client_id or "") if body.ip is None else {IP: body.ip}
+    names = client(body.user or "", body.client_id or "") if body.ip is None else address(body.ip)
     return DescribeQuotaUsageResponse(
         usages=[
             QuotaUsageData(key, usage.limit, usage.per_second(now_ms), usage.pause_ms(now_ms))

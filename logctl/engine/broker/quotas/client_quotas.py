@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from logctl.engine.broker.quotas.mutation_usage import MutationUsage
 from logctl.engine.broker.quotas.usage import QuotaUsage
-from logctl.security.quotas import IP, Names, QuotaEntity, client, counted_together, matches, user_of
+from logctl.security.quotas import Names, QuotaEntity, address, client, counted_together, matches, normalized, user_of
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
@@ -48,7 +48,7 @@ class QuotaTable(Generic[Usage]):
 
     def obey(self, quotas: Quotas) -> bool:
         """These quotas hold from now on; whether any client has this limit."""
-        self._quotas = {entity: limits for entity, limits in quotas.items() if self.key in limits}
+        self._quotas = {normalized(entity): limits for entity, limits in quotas.items() if self.key in limits}
         self._known.clear()
         if not self._quotas:
             self._usages.clear()
@@ -65,7 +65,7 @@ class QuotaTable(Generic[Usage]):
     def usage_of_address(self, host: str, now_ms: int) -> Usage | None:
         """Where the connections from an address are counted."""
         key = host, None
-        return self._known[key] if key in self._known else self._resolve(key, {IP: host}, now_ms)
+        return self._known[key] if key in self._known else self._resolve(key, address(host), now_ms)
 
     def used(self, names: Names) -> Usage | None:
         """What these names have used, with all that share their limit."""
