@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import getpass
 import os
+import random
 import sys
 import zipfile
 from collections.abc import Iterator
@@ -14,8 +15,11 @@ from support.command_runner import run_command
 from support.ports import free_port
 from support.ssh_server import SshServer
 
+from logctl.admin.changes.history import read_history
+from logctl.admin.changes.journal import Journal
 from logctl.admin.contexts.contexts import path
 from logctl.admin.contexts.inventory import RemoteHost
+from logctl.admin.remote.file_edits import edit_settings, settings_in
 from logctl.admin.remote.node_files import settings_text, unit_text
 from logctl.engine.config_file import ConfigFileEntry
 from logctl.engine.settings import Settings
@@ -33,7 +37,7 @@ case $1 in
         [ ! -e pid ] || exit 0
         env "$(sed -n s/^Environment=//p unit)" setsid $(sed -n s/^ExecStart=//p unit) >log 2>&1 </dev/null &
         echo $! >pid ;;
-    disable) kill "$(cat pid)"; while kill -0 "$(cat pid)" 2>/dev/null; do sleep 0.05; done; rm pid unit ;;
+    stop | disable) kill "$(cat pid)"; while kill -0 "$(cat pid)" 2>/dev/null; do sleep 0.05; done; rm pid unit ;;
 esac
 """
 
@@ -110,6 +114,45 @@ def test_a_node_is_installed_found_installed_and_taken_back(machine: Machine) ->
     assert (machine.data / "meta.properties").exists()
 
 
+def files_of(machine: Machine) -> dict[str, bytes]:
+    return {file.name: file.read_bytes() for file in machine.home.iterdir() if file.is_file()}
+
+
+def test_a_running_node_is_upgraded_and_keeps_its_settings(server: SshServer, machine: Machine, tmp_path: Path) -> None:
+    assert run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60").code == 0
+    assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
+    settings, unit = machine.home / "logctl.properties", machine.home / "logctl.service"
+    by_hand = b"# f\xfcr immer\nlog.retention.hours=-1\nssl.key.password=open sesame\n"
+    settings.write_bytes(settings.read_bytes() + by_hand)
+    settings.chmod(0o600)
+    unit.write_text(unit.read_text().replace("RestartSec=2", "RestartSec=9"))
+    before = files_of(machine)
+    newer = executable(tmp_path / "newer", "new.py")
+    upgrade = "node", "install", "kafka-1", "--executable", str(newer), "--timeout", "60"
+
+    done = run_command(*upgrade)
+    assert done.code == 0, done.err
+    assert files_of(machine) == {**before, "logctl": newer.read_bytes()}
+
+    unset = "--unset", "log.retention.hours", "--unset", "ssl.key.password"
+    preview = run_command(*upgrade, *unset, "--dry-run").out
+    assert "- log.retention.hours=-1\n    - ssl.key.password=(not shown)\n" in preview
+    assert run_command(*upgrade, *unset).code == 5
+    assert run_command(*upgrade, *unset, "-y").code == 0
+    assert settings.read_bytes() == before[settings.name].replace(by_hand, b"# f\xfcr immer\n")
+    assert settings.stat().st_mode & 0o777 == 0o600
+    assert "open sesame" not in Journal().path.read_text()
+
+    for plan in reversed(read_history(Journal()).records[1:]):
+        undone = run_command("audit", "undo", plan.plan_id, "-y", "--timeout", "60")
+        assert undone.code == 0, undone.err
+    assert files_of(machine) == before
+
+    server.program("runuser", 'printf "error: no space left\\nhint: free some\\n" >&2; exit 1')
+    assert "could not be set up: error: no space left" in run_command(*upgrade).err
+    assert files_of(machine) == before
+
+
 def test_an_installation_that_failed_is_resumed(server: SshServer, machine: Machine) -> None:
     server.program("runuser", 'echo "the disk is full" >&2; exit 1')
     failed = run_command("node", "install", "kafka-1", *machine.flags)
@@ -168,3 +211,15 @@ def test_the_unit_of_apache_kafka_has_its_flags_and_escapes_what_systemd_reads()
     text = unit_text(host, "/usr/bin/python3", "kafka", "/opt/kafka 100%")
     assert '--engine apache --kafka-home "/opt/kafka 100%%"\n' in text
     assert "User=kafka\n" in text
+
+
+def test_edits_change_the_named_settings_and_no_others() -> None:
+    chance = random.Random(1)
+    lines = ["a=1", "a : 2", "b=x,\\", "  c=y\\\\", "# a=3\\", "", "c", "d=ü"]
+    for _ in range(2000):
+        text = chance.choice(["\n", "\r\n"]).join(chance.choices(lines, k=chance.randrange(7)))
+        edits = {name: chance.choice([None, "1", "ä\\"]) for name in chance.sample("abce", 2)}
+        edited = edit_settings(text, edits, "test")
+        wanted = {name: value for name, value in (settings_in(text, "test") | edits).items() if value is not None}
+        assert settings_in(edited, "test") == wanted, text
+        assert edit_settings(edited, edits, "test") == edited

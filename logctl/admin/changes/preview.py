@@ -62,11 +62,14 @@ def step_line(step: Step) -> str:
 
 
 def _files(step: Step) -> Iterator[str]:
-    """The text files that the step writes, whole."""
+    """New text files of the step whole, and the changed lines of existing ones."""
     if step.action == "machine.install":
         for path, text in step.arguments["files"].items():
             yield f"  {path}:"
             yield from (f"    {line}" for line in text.splitlines())
+        for path, lines in step.arguments.get("differences", {}).items():
+            yield f"  {path}:"
+            yield from (f"    {line}" for line in lines)
 
 
 def _difference(change: Change) -> Iterator[str]:

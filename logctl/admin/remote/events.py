@@ -46,7 +46,7 @@ class RemoteDone(NamedTuple):
         """The last line that says something, of stderr if it has one: the reason of a failure."""
         for written in (self.stderr, self.stdout):
             lines = written.decode("utf-8", "replace").split("\n")
-            said = [line.strip() for line in lines if line.strip()]
+            said = [line.strip() for line in lines if line.strip() and not line.startswith("hint: ")]
             if said:
                 return said[-1]
         return ""

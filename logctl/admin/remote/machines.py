@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,10 +11,11 @@ from logctl.admin.changes.executor import Event, Outcomes, Progressed
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster
-from logctl.admin.contexts.inventory import inventory
+from logctl.admin.contexts.inventory import RemoteHost, inventory
 from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteFailed, RemoteProgress
 from logctl.admin.remote.executable import digest_of
-from logctl.admin.remote.node_files import places_of
+from logctl.admin.remote.file_edits import edit_settings, edit_unit
+from logctl.admin.remote.node_files import FILES, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.errors import LogctlError, OperationFailed, StalePlan
 
@@ -35,6 +36,47 @@ found.update(python=sys.executable, suffix=sysconfig.get_config_var("EXT_SUFFIX"
 print(json.dumps(found))
 """
 
+_READ: Final = """
+import json, sys
+texts = {}
+for path in sys.argv[1:]:
+    try:
+        with open(path, encoding="utf-8", errors="surrogateescape", newline="") as file:
+            texts[path] = file.read()
+    except FileNotFoundError:
+        pass
+print(json.dumps(texts))
+"""
+
+_KEEP: Final = """
+set -e
+kept=$1; shift
+mkdir -p -m 700 "$kept"
+while [ $# -gt 0 ]; do
+    if [ -n "$2" ] && [ ! -e "$kept/$2" ]; then cp -p "$1" "$kept/new"; mv "$kept/new" "$kept/$2"; fi
+    shift 2
+done
+"""
+"""The folder of replaced files, then pairs of a path and its digest, which is empty for a missing file."""
+
+_RESTORE: Final = """
+set -e
+unit=$1 stop=$2 kept=$3; shift 3
+check() {
+    while [ $# -gt 0 ]; do
+        [ -e "$kept/$2" ] || { echo "the copy of $1 is gone: $kept/$2" >&2; exit 1; }
+        shift 2
+    done
+}
+check "$@"
+if [ -n "$stop" ] && systemctl is-active "$unit" >/dev/null; then systemctl $stop "$unit"; fi
+while [ $# -gt 0 ]; do
+    if [ -n "$2" ]; then cp -p "$kept/$2" "$kept/new"; mv -f "$kept/new" "$1"; else rm -f "$1"; fi
+    shift 2
+done
+systemctl daemon-reload
+"""
+
 _SET_UP: Final = """
 set -e
 user=$1 home=$2 python=$3 settings=$4 unit=$5 cluster=$6; shift 6
@@ -43,8 +85,12 @@ id -u "$user" >/dev/null 2>&1 ||
 for folder in "$home/cache"; do mkdir -p "$folder"; chown "$user" "$folder"; done
 while [ "$1" != -- ]; do mkdir -p "$1"; chown "$user" "$1"; shift; done
 shift
-runuser -u "$user" -- env SHIV_ROOT="$home/cache" "$python" "$home/logctl" \
-    node format --config "$settings" --cluster-id "$cluster" "$@" >&2
+if systemctl is-active "$unit" >/dev/null; then
+    set -- --version # a running node holds the lock of its directories, which are formatted
+else
+    set -- node format --config "$settings" --cluster-id "$cluster" "$@"
+fi
+runuser -u "$user" -- env SHIV_ROOT="$home/cache" "$python" "$home/logctl" "$@" >&2
 systemctl daemon-reload
 systemctl enable "$home/$unit"
 systemctl start "$unit"
@@ -72,21 +118,43 @@ def observe_machines(cluster: Cluster, names: tuple[str, ...], deadline: Deadlin
         for name in names:
             host = nodes.hosts[name]
             places = places_of(host)
-            command = ["python3", "-c", _LOOK, host.service, places.executable, places.settings, places.unit]
+            words = [_LOOK, host.service, places.executable, places.settings, places.unit]
             try:
-                done = _ended(nodes.run([name], command, sudo=host.sudo, timeout_s=max(0.1, deadline.left_s)))
-                states[name] = _seen(done)
+                states[name] = _query(nodes, host, words, deadline)
             except LogctlError as error:
                 failures[name] = error
     return ObservedStates(states, failures)
 
 
-def _seen(done: RemoteDone) -> State:
+def installed_texts(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> dict[str, dict[str, str]]:
+    """The settings file and the unit of each machine by path, where they exist. They may hold secrets."""
+    with _nodes(cluster) as nodes:
+        return {name: _texts(nodes, nodes.hosts[name], deadline) for name in names}
+
+
+def _texts(nodes: RemoteNodes, host: RemoteHost, deadline: Deadline) -> dict[str, str]:
+    places = places_of(host)
+    texts = _query(nodes, host, [_READ, places.settings, places.unit], deadline)
+    deadline.renew()
+    return texts
+
+
+def _query(nodes: RemoteNodes, host: RemoteHost, words: Sequence[str], deadline: Deadline) -> dict[str, Any]:
+    """Run a Python script with its arguments on the machine; returns the JSON that it prints."""
+    command = ["python3", "-c", *words]
+    done = _ended(nodes.run([host.name], command, sudo=host.sudo, timeout_s=max(0.1, deadline.left_s)))
     if done.code == 127:
         raise OperationFailed(f"{done.host} has no python3", "install Python 3.11 or newer there")
     _refuse_failure(done, "its files cannot be looked at")
-    state: State = json.loads(done.stdout)
-    return state
+    if done.cut:
+        raise OperationFailed(f"{done.host}: settings and unit have more than 1 MiB", f"check the files in {host.home}")
+    answer: dict[str, Any] = json.loads(done.stdout)
+    return answer
+
+
+def _run_script(nodes: RemoteNodes, host: RemoteHost, script: str, words: Sequence[str], failure: str) -> None:
+    command = ["sh", "-c", script, "sh", *words]
+    _refuse_failure(_ended(nodes.run([host.name], command, sudo=host.sudo, timeout_s=_SETUP_TIMEOUT_S)), failure)
 
 
 def install(
@@ -103,23 +171,63 @@ def _install(
     cluster: Cluster, name: str, data: bytes, arguments: Mapping[str, Any], deadline: Deadline
 ) -> Generator[Event, None, Outcomes]:
     with _nodes(cluster) as nodes:
-        host = nodes.hosts[name]
-        places, sudo = places_of(host), host.sudo
-        _refuse_failure(_ended(nodes.run([name], ["mkdir", "-p", places.home], sudo=sudo)), "cannot make its folder")
-        for event in nodes.upload([name], data, places.executable, mode=0o755, sudo=sudo, timeout_s=_SETUP_TIMEOUT_S):
-            deadline.renew()
-            if isinstance(event, RemoteProgress):
-                yield Progressed("file", 0, 1, event.done_bytes, event.total_bytes)
-            elif isinstance(event, RemoteFailed):
-                raise event.error
-        for path, text in arguments["files"].items():
-            _ended(nodes.upload([name], text.encode(), path, sudo=sudo))
-        words = [arguments["run_as"], places.home, arguments["python"], places.settings, host.service]
-        words += [arguments["cluster_id"], *arguments["directories"], "--", *arguments["flags"]]
-        setting_up = nodes.run([name], ["sh", "-c", _SET_UP, "sh", *words], sudo=sudo, timeout_s=_SETUP_TIMEOUT_S)
-        _refuse_failure(_ended(setting_up), "the node could not be set up")
+        host, previous = nodes.hosts[name], arguments.get("previous")
+        if previous:
+            _run_script(nodes, host, _KEEP, _kept_files(host, previous), "cannot keep a copy of its files")
+        try:
+            yield from _write_files(nodes, host, data, arguments, deadline)
+            words = [arguments["run_as"], host.home, arguments["python"], places_of(host).settings, host.service]
+            words += [arguments["cluster_id"], *arguments["directories"], "--", *arguments["flags"]]
+            _run_script(nodes, host, _SET_UP, words, "the node could not be set up")
+        except OperationFailed as error:
+            if previous:
+                _restore(nodes, host, previous)
+                error.hint = "the previous files were put back"
+            raise
         deadline.renew()
     return {Resource("machine", name): None}
+
+
+def _write_files(
+    nodes: RemoteNodes, host: RemoteHost, data: bytes, arguments: Mapping[str, Any], deadline: Deadline
+) -> Generator[Event, None, None]:
+    name, places, sudo = host.name, places_of(host), host.sudo
+    _refuse_failure(_ended(nodes.run([name], ["mkdir", "-p", places.home], sudo=sudo)), "cannot make its folder")
+    mode = None if (arguments.get("previous") or {}).get("executable") else 0o755
+    for event in nodes.upload([name], data, places.executable, mode=mode, sudo=sudo, timeout_s=_SETUP_TIMEOUT_S):
+        deadline.renew()
+        if isinstance(event, RemoteProgress):
+            yield Progressed("file", 0, 1, event.done_bytes, event.total_bytes)
+        elif isinstance(event, RemoteFailed):
+            raise event.error
+    texts = dict(arguments["files"])
+    for path, edits in arguments.get("edits", {}).items():
+        text = _texts(nodes, host, deadline)[path]
+        texts[path] = edit_unit(text, edits) if path == places.unit else edit_settings(text, edits, f"{name}:{path}")
+    for path, text in texts.items():
+        _ended(nodes.upload([name], file_bytes(text), path, sudo=sudo))
+
+
+def restore(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    """The action that puts back the files that an installation replaced, and stops a service that it started."""
+    name, previous = str(arguments["node"]), arguments["previous"]
+    if dry:
+        return {}
+    with _nodes(cluster) as nodes:
+        _restore(nodes, nodes.hosts[name], previous)
+    deadline.renew()
+    return {Resource("machine", name): None}
+
+
+def _restore(nodes: RemoteNodes, host: RemoteHost, previous: Mapping[str, Any]) -> None:
+    stop = "" if previous["service"] == "active" else "stop" if previous["unit"] else "disable --now"
+    words = [host.service, stop, *_kept_files(host, previous)]
+    _run_script(nodes, host, _RESTORE, words, "the previous files could not be put back")
+
+
+def _kept_files(host: RemoteHost, digests: Mapping[str, Any]) -> list[str]:
+    places = places_of(host)
+    return [places.previous, *(word for key in FILES for word in (getattr(places, key), digests[key] or ""))]
 
 
 def uninstall(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
@@ -130,14 +238,12 @@ def uninstall(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     with _nodes(cluster) as nodes:
         host = nodes.hosts[name]
         places = places_of(host)
-        files = [places.executable, places.settings, places.unit, places.cache]
-        command = ["sh", "-c", _TAKE_DOWN, "sh", host.service, *files]
-        done = _ended(nodes.run([name], command, sudo=host.sudo, timeout_s=_SETUP_TIMEOUT_S))
-        _refuse_failure(done, "the node could not be removed")
+        files = [places.executable, places.settings, places.unit, places.cache, places.previous]
+        _run_script(nodes, host, _TAKE_DOWN, [host.service, *files], "the node could not be removed")
     return {Resource("machine", name): None}
 
 
-ACTIONS: Final = {"install": install, "uninstall": uninstall}
+ACTIONS: Final = {"install": install, "restore": restore, "uninstall": uninstall}
 
 
 def _ended(events: Generator[RemoteEvent, None, None]) -> RemoteDone:

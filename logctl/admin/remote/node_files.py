@@ -12,6 +12,8 @@ from logctl.security.secrets import looks_secret
 
 CLIENT_PORT: Final = 9092
 QUORUM_PORT: Final = 9093
+FILES: Final = ("executable", "settings", "unit")
+"""The files of `NodePlaces` whose digests are the state of a machine."""
 _MOST_VOTERS: Final = 3
 
 _UNIT: Final = """\
@@ -57,6 +59,16 @@ class NodePlaces(NamedTuple):
     def cache(self) -> str:
         """Where the executable unpacks itself."""
         return f"{self.home}/cache"
+
+    @property
+    def previous(self) -> str:
+        """The folder of replaced files, each named by its digest."""
+        return f"{self.home}/previous"
+
+
+def file_bytes(text: str) -> bytes:
+    """The content of a text file; bytes that were read from a machine and are not UTF-8 stay as they were."""
+    return text.encode("utf-8", "surrogateescape")
 
 
 def places_of(host: RemoteHost) -> NodePlaces:

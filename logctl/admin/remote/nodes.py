@@ -55,12 +55,18 @@ _TURN_S: Final = 0.2
 _LARGEST_FILE: Final = 16 << 20
 _WRITE: Final = (
     'set -e; umask 077; [ ! -d "$1" ] || { echo "it is a folder" >&2; exit 1; }; new="$1.logctl-new"; '
-    'trap "" PIPE; trap "exit 1" HUP INT TERM; trap \'rm -f "$new"\' EXIT; cat >"$new"; '
+    'trap "" PIPE; trap "exit 1" HUP INT TERM; trap \'rm -f "$new"\' EXIT; rm -f "$new"; set -C; cat >"$new"; '
+    'mode=$5 owner=; if [ -e "$1" ]; then '
+    'old=$(stat -L -c "%a %u:%g" "$1" 2>/dev/null || stat -L -f "%Lp %u:%g" "$1"); mode=${old% *} owner=${old#* }; fi; '
+    'owner=${4:-$owner}; [ -z "$owner" ] || chown -- "$owner" "$new" || '
+    '{ echo "the file cannot be given to $owner: the user must exist, and sudo may be needed" >&2; exit 1; }; '
+    '[ -n "$2" ] || cp --attributes-only --preserve=mode,xattr "$1" "$new" 2>/dev/null || true; '
     '[ "$(wc -c <"$new")" -eq "$3" ] || { echo "the file arrived incomplete" >&2; exit 1; }; '
-    'chmod "$2" "$new"; mv -f "$new" "$1"'
+    'chmod "${2:-$mode}" "$new"; mv -f "$new" "$1"'
 )
-"""$1: the path, $2: the mode, $3: the size. The file is replaced only once all of it is there. When the connection has
-gone, nobody reads the complaint: SIGPIPE must not end the script before it has removed what is incomplete."""
+"""$1: the path, $2: the mode or nothing, $3: the size, $4: the owner or nothing, $5: the mode of a new file. GNU's cp
+also carries over access control lists. The file is replaced only once all of it is there. When the connection has
+gone, SIGPIPE must not end the script before it has removed the incomplete file."""
 
 
 class _Question(NamedTuple):
@@ -136,9 +142,11 @@ class RemoteNodes:
         *,
         sudo: bool = False,
         timeout_s: float = COMMAND_TIMEOUT_S,
+        label: str = "",
     ) -> Generator[RemoteEvent, None, None]:
-        """Run a command, given as a list of arguments, on each host. An exit code other than 0 is no failure here."""
-        task = _Task(RemoteCommand(joined(command), sudo))
+        """Run a command, given as a list of arguments, on each host. An exit code other than 0 is no failure here.
+        `label` stands for the command in messages."""
+        task = _Task(RemoteCommand(joined(command), sudo, None, label))
         return self._all(hosts, lambda host: task, timeout_s)
 
     def upload(
@@ -147,13 +155,20 @@ class RemoteNodes:
         source: Path | bytes,
         target: str,
         *,
-        mode: int = 0o644,
+        mode: int | None = None,
+        owner: str | None = None,
         sudo: bool = False,
         timeout_s: float = COMMAND_TIMEOUT_S,
     ) -> Generator[RemoteEvent, None, None]:
-        """Write a file on each host. It is replaced at once, and only when all of it has arrived."""
+        """Write a file on each host. It is replaced at once, and only when all of it has arrived.
+
+        Without `mode` and `owner` (USER or USER:GROUP) an existing file keeps its own. A new file gets the mode of the
+        source, writable by its owner only; 0644 for bytes.
+        """
         data = source if isinstance(source, bytes) else _content(source)
-        words = _WRITE, _absolute(target), f"{mode:o}", str(len(data))
+        new_mode = 0o644 if isinstance(source, bytes) else source.stat().st_mode & 0o755
+        given_mode = "" if mode is None else f"{mode:o}"
+        words = _WRITE, _absolute(target), given_mode, str(len(data)), owner or "", f"{new_mode:o}"
         script = RemoteCommand(words, sudo, data, f"write {target}")
         task = _Task(script, False, finish=_checked(f"cannot write {target}"))
         return self._all(hosts, lambda host: task, timeout_s)

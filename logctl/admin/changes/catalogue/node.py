@@ -143,21 +143,25 @@ def secure(
     return SecureRequest(stage, RestartRequest((), True, blocking, data))
 
 
-@change(example={"nodes": ["kafka-1"], "executable": "dist/logctl"})
+@change(risk=Risk.DISRUPTIVE, example={"nodes": ["kafka-1"], "executable": "dist/logctl"})
 def install(
     nodes: Annotated[tuple[str, ...], Argument("Names or ids of machines of the inventory.", "NODE")],
     *,
     executable: Annotated[
         str | None, Argument("logctl as one file. Without it: the running program, if it is one.", "FILE")
     ] = None,
-    config: Annotated[str | None, Argument("Settings for each of them, over those of the inventory.", "FILE")] = None,
-    run_as: Annotated[str, Argument("The user of the service; created if missing.", "USER")] = "logctl",
+    config: Annotated[str | None, Argument("Settings to add or change on each machine.", "FILE")] = None,
+    unset: Annotated[tuple[str, ...], Argument("Remove this setting from each machine's file.", "NAME")] = (),
+    run_as: Annotated[
+        str | None, Argument("The user of the service; created if missing. Default: as installed, or logctl.", "USER")
+    ] = None,
     kafka_home: Annotated[str | None, Argument("Apache Kafka's folder there, for engine apache.", "DIR")] = None,
 ) -> Unresolved:
     """Install a node on machines that have only Python, over SSH, and start it as a systemd service.
 
-    The context lists the machines. A node that runs is not restarted. Undoing it keeps the data.
+    The context lists the machines. An installed node keeps its settings, and is not restarted. Undoing an installation
+    keeps the data.
     """
     from logctl.admin.remote.install import InstallRequest
 
-    return InstallRequest(nodes, executable, config, run_as, kafka_home)
+    return InstallRequest(nodes, executable, config, run_as, kafka_home, unset)
