@@ -30,6 +30,10 @@ Name = Annotated[
 Parameters = Annotated[
     list[str] | None, typer.Option("-p", "--parameter", metavar="NAME=VALUE", help="A parameter. May be repeated.")
 ]
+Secrets = Annotated[
+    list[str] | None,
+    typer.Option("-p", "--parameter", metavar="NAME=VALUE", help="A secret parameter of the run. May be repeated."),
+]
 Approve = Annotated[bool, typer.Option("--approve", help="Say yes to every approval that the playbook waits for.")]
 RunId = Annotated[
     str | None,
@@ -99,7 +103,7 @@ def show(session: None, name: Name = None) -> View:
 
 
 def lint(
-    files: Annotated[list[Path], typer.Argument(metavar="FILE...", help="Files with playbooks.")],
+    files: Annotated[list[str], typer.Argument(metavar="PLAYBOOK...", help="Paths of files, or names of playbooks.")],
 ) -> int:
     """Check playbooks without a cluster: fields, changes, their arguments, expressions. Exits with 2 for a fault.
 
@@ -113,7 +117,7 @@ def lint(
     wrong = 0
     for path in files:
         try:
-            read_file(path)
+            read_file(Path(path)) if Path(path).is_file() else _open(path)
             output.note(f"{path}: no fault found")
         except InvalidPlaybook as invalid:
             wrong += len(invalid.faults)
@@ -164,7 +168,7 @@ def run(call: CommonOptions, name: Name = None, parameters: Parameters = None, a
 
 
 @following
-def resume(call: CommonOptions, run_id: RunId = None, approve: Approve = False) -> int:
+def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False) -> int:
     """Go on with a playbook that was interrupted or failed, at the step where it stopped.
 
     Its file is the one that it was begun with. The cluster is that of the run.
@@ -185,13 +189,14 @@ def resume(call: CommonOptions, run_id: RunId = None, approve: Approve = False) 
         raise Declined(
             f"{record.run_id} was being taken back", f"go on with that: `logctl playbook rollback {record.run_id}`"
         )
+    playbook = read_playbook(record.text, record.source)
+    values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
-        playbook = read_playbook(record.text, record.source)
-        return _carry_out(session, playbook, record.parameters, call, approve, record)
+        return _carry_out(session, playbook, values, call, approve, record)
 
 
 @following
-def rollback(call: CommonOptions, run_id: RunId = None, approve: Approve = False) -> int:
+def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False) -> int:
     """Take back what a run of a playbook did, the last step first, where there is a way back.
 
     \b
@@ -206,8 +211,9 @@ def rollback(call: CommonOptions, run_id: RunId = None, approve: Approve = False
     from logctl.cli.shell.session import connected
 
     record = _settled(run_id, "taken back")
+    playbook = read_playbook(record.text, record.source)
+    values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
-        playbook = read_playbook(record.text, record.source)
         back = plan_way_back(session, playbook, record)
         show_plan(back)
         if call.flags.dry_run:
@@ -217,7 +223,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, approve: Approve = False
             confirm_plan(session, whole, yes=call.flags.yes, name=call.flags.confirmed)
         account = PlaybookAccount(call.flags.form)
         front = _front(call, session, playbook, account, approve)
-        account.follow(PlaybookRun(session, playbook, record.parameters, front, record).back())
+        account.follow(PlaybookRun(session, playbook, values, front, record).back())
     return Exit.DONE
 
 
@@ -281,8 +287,26 @@ def _values(playbook: Playbook, pairs: list[str] | None) -> dict[str, Any]:
 
     given = given_pairs(pairs or [])
     missing = [one for one in playbook.parameters if one.required and one.name not in given]
-    typed = {one.name: asked(one.name, one.description) for one in missing}
+    typed = {one.name: asked(one) for one in missing}
     return values_of(playbook, {**given, **{name: value for name, value in typed.items() if value is not None}})
+
+
+def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str] | None) -> dict[str, Any]:
+    """The parameters of an earlier run. Its secrets are not in the journal: they are given or asked for again."""
+    from logctl.admin.playbooks.model import SECRET
+    from logctl.admin.playbooks.parameters import given_pairs, values_of
+    from logctl.cli.shell.playbook_run import asked
+
+    given = given_pairs(pairs or [])
+    secrets = {one.name: one for one in playbook.parameters if one.type == SECRET and record.parameters[one.name]}
+    if others := sorted(given.keys() - secrets.keys()):
+        raise UsageError(f"{others[0]} is not a secret of {record.run_id}", "other parameters stay as the run began")
+    values = dict(record.parameters)
+    for name, parameter in secrets.items():
+        values[name] = given[name] if name in given else asked(parameter)
+        if values[name] is None:
+            raise UsageError(f"the journal does not keep the secret {name}", f"add -p {name}=env:VARIABLE")
+    return values_of(playbook, values)
 
 
 def _planned(

@@ -91,6 +91,7 @@ class FormScreen(Dialog[None]):
             _hint(field),
             compact=True,
             name=field.name,
+            password=field.is_secret,
             select_on_focus=False,  # a value is edited more often than replaced
         )
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Generator, Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from logctl.admin.changes.arguments import Argument, ChangeArgument
 from logctl.admin.changes.executor import Event
 from logctl.admin.changes.guard import Ruling
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.runner import Answer, ruling
-from logctl.admin.playbooks.parameters import values_of
+from logctl.admin.playbooks.parameters import FORM_TYPES, values_of
 from logctl.admin.playbooks.planning import TOLD, PlaybookPlanner
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.run import (
@@ -30,8 +30,6 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.playbooks.model import Playbook
 
-_TYPES: Final[Mapping[str, type]] = {"integer": int, "broker": int, "number": float, "boolean": bool}
-
 
 class PlaybookForm:
     """The parameters of a playbook as the arguments of a change, for the form of changes."""
@@ -43,7 +41,7 @@ class PlaybookForm:
         self.fields = tuple(
             ChangeArgument(
                 one.name,
-                _TYPES.get(one.type, str),
+                FORM_TYPES.get(one.type, str),
                 Argument(one.description, option=one.name),
                 False,
                 one.required,
@@ -54,8 +52,9 @@ class PlaybookForm:
         )
 
     def command_line(self, arguments: Mapping[str, Any]) -> str:
-        """The shell's line for the same run."""
-        given = [word for name, value in arguments.items() for word in ("-p", f"{name}={value}")]
+        """The shell's line for the same run; secrets are left to the shell's prompt."""
+        names = [field.name for field in self.fields if field.name in arguments and not field.is_secret]
+        given = [word for name in names for word in ("-p", f"{name}={arguments[name]}")]
         return shlex.join(["logctl", "playbook", "run", self.playbook.name, *given])
 
     def values(self, arguments: Mapping[str, Any]) -> dict[str, Any]:

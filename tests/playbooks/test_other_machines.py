@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import ssl
 import threading
@@ -76,6 +77,85 @@ def test_a_file_is_uploaded_used_and_read_back(reaching: PlaybookShell) -> None:
     done = reaching("playbook", "run", path, "-C", "here", "-y", code=4)
     assert "one: hello from here" in done.out
     assert "failed on one: exit code 1" in done.err
+
+
+def test_uploads_keep_or_set_mode_and_owner(reaching: PlaybookShell) -> None:
+    home = reaching.home
+    owner = (4321, 4322) if os.geteuid() == 0 else (os.geteuid(), os.getegid())
+    for name, mode in (("source", 0o640), ("key", 0o600), ("script", 0o755)):
+        (home / name).write_text(name)
+        (home / name).chmod(mode)
+    os.chown(home / "key", *owner)
+    targets = "key", "script", "new", f"stated, mode: 0400, owner: '{owner[0]}:{owner[1]}'"
+    path = reaching.write("".join(f"  - {{upload: source, hosts: one, to: {home}/{to}}}\n" for to in targets))
+    reaching("playbook", "run", path, "-C", "here", "-y")
+    for name, mode in (("key", 0o600), ("script", 0o755), ("new", 0o640), ("stated", 0o400)):
+        assert ((home / name).read_text(), (home / name).stat().st_mode & 0o777) == ("source", mode)
+    for name in ("key", "stated"):
+        assert ((home / name).stat().st_uid, (home / name).stat().st_gid) == owner
+
+
+SECRET = "parameters:\n  storepass: {type: secret, description: Of the key store.}\n"
+
+
+def test_secrets_reach_commands_and_neither_the_terminal_nor_the_journal(reaching: PlaybookShell) -> None:
+    home = reaching.home
+    (home / "token").write_text("barley")
+    (home / "motd").write_text("welcome")
+    reaching.env["PASS"] = "open 'sesame'"
+    steps = f"""
+  - {{read: {home}/motd, hosts: one}}
+  - {{read: {home}/token, hosts: one, hide_output: true, register: token}}
+  - run: [sh, -c, 'echo "$0,$1" | tee {home}/got', "${{storepass}}", "${{token.one.output}}"]
+    hosts: one
+    register: echoed
+  - {{run: [sh, -c, sleep 100, "${{storepass}}"], hosts: one, deadline: 200ms, on_failure: continue}}
+  - {{run: [sh, -c, 'printf "$0" >{home}/later/got', "${{storepass}}"], hosts: one}}
+"""
+    given = "-C", "here", "-y", "-p", "storepass=env:PASS"
+    run = reaching("playbook", "run", reaching.write(steps, SECRET), *given, code=1)
+    assert (home / "got").read_text() == "open 'sesame',barley\n"
+    assert "one: welcome\none: (not shown),(not shown)\n" in run.out
+    assert "does not keep the secret storepass" in reaching("playbook", "resume", "last", "-y", code=2).err
+    (home / "later").mkdir()
+    reaching("playbook", "resume", "last", *given, code=4)
+    assert (home / "later" / "got").read_text() == "open 'sesame'"
+    journal = (home / "state" / "logctl" / "journal.jsonl").read_text()
+    assert "welcome" not in journal
+    for secret in ("sesame", "barley"):
+        assert secret not in run.out + run.err + journal
+
+
+def test_a_secret_in_a_message_is_refused(shell: PlaybookShell) -> None:
+    path = shell.write("  - tell: it is ${storepass}\n", SECRET)
+    assert "storepass is a secret" in shell("playbook", "lint", path, code=2).out
+
+
+def test_lint_takes_the_name_of_a_playbook(shell: PlaybookShell) -> None:
+    assert "rolling-restart: no fault found" in shell("playbook", "lint", "rolling-restart").err
+
+
+@pytest.mark.parametrize(
+    ("step", "code", "is_undone"),
+    [
+        ("run: ['true'], hosts: localhost, gate: forgotten-throttles", 5, False),
+        ("run: ['true'], hosts: one", 1, False),
+        ("approve: Go on", 5, False),
+        ("run: ['false'], hosts: localhost", 1, True),
+    ],
+)
+def test_a_failed_step_is_undone_only_if_it_started(
+    reaching: PlaybookShell, name: str, step: str, code: int, is_undone: bool
+) -> None:
+    (reaching.home / ".ssh" / "known_hosts").write_text("")
+    reaching("topic", "create", name, "--config", "leader.replication.throttled.replicas=*")
+    reaching("config", "set", "--broker", "1", "leader.replication.throttled.rate=1000000", "-y")
+    undo = f"[{{run: [touch, {reaching.home}/undone], hosts: localhost}}]"
+    path = reaching.write(f"  - {{{step}, on_failure: rollback, undo: {undo}}}\n")
+    failed = reaching("playbook", "run", path, "-C", "here", "-y", code=code)
+    reaching("topic", "delete", name, "-y")
+    assert (reaching.home / "undone").exists() == is_undone
+    assert "playbook resume" not in failed.err
 
 
 def test_steps_as_root_ask_for_the_password_once(

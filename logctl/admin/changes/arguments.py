@@ -73,6 +73,10 @@ class ChangeArgument(NamedTuple):
         return self.about.option or f"--{self.name.replace('_', '-')}"
 
     @property
+    def is_secret(self) -> bool:
+        return self.type is Secret
+
+    @property
     def noun(self) -> str:
         """What one value is, in a sentence: 'topic'."""
         return (self.about.value or self.name).partition("[")[0].lower()
@@ -93,7 +97,7 @@ class ChangeArgument(NamedTuple):
 
     def words(self, value: Any) -> list[str]:
         """The argument on a command line; a secret is left to the shell's prompt."""
-        if self.type is Secret:
+        if self.is_secret:
             return []
         if self.type is bool:
             return [self.option] if value else []

@@ -10,6 +10,8 @@ from logctl.admin.playbooks.expressions import Expression
 STOP: Final = "stop"
 ROLLBACK: Final = "rollback"
 CONTINUE: Final = "continue"
+SECRET: Final = "secret"
+"""The type of parameters that are neither shown nor kept."""
 
 
 class PlaybookParameter(NamedTuple):
@@ -43,13 +45,14 @@ class CheckAct(NamedTuple):
 
 class RemoteAct(NamedTuple):
     """Work on nodes over SSH. `verb`: run, upload, service or read. `sudo`: as root. `deadline_s`: for each host; 0
-    where the step states none."""
+    where the step states none. `hide_output`: the output is a secret."""
 
     verb: str
     hosts: Any
     arguments: Mapping[str, Any]
     sudo: bool = False
     deadline_s: float = 0.0
+    hide_output: bool = False
 
 
 class ApprovalAct(NamedTuple):

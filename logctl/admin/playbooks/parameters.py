@@ -8,8 +8,11 @@ from typing import Any, Final
 
 from logctl.admin.changes.arguments import VALUE_TYPES, ValueType
 from logctl.admin.durations import parse_duration_s
-from logctl.admin.playbooks.model import Playbook, PlaybookParameter
+from logctl.admin.playbooks.model import SECRET, Playbook, PlaybookParameter
+from logctl.admin.playbooks.secret_values import evaluate
 from logctl.errors import UsageError
+from logctl.security.secret_sources import is_reference, resolve
+from logctl.security.secrets import Secret
 
 _NAME: Final = re.compile(r"[A-Za-z0-9._-]{1,249}")
 _text: Final = VALUE_TYPES[str].convert
@@ -37,6 +40,16 @@ def _list(given: Any) -> list[str]:
     return [one.strip() for one in _text(given).split(",") if one.strip()]
 
 
+def _secret(given: Any) -> Secret:
+    """The secret that a text is or refers to."""
+    text: str = given.reveal() if isinstance(given, Secret) else _text(given)
+    return resolve(text, "secret parameter", _refuse_prompt) if is_reference(text) else Secret(text)
+
+
+def _refuse_prompt(purpose: str) -> str:
+    raise UsageError(f"{purpose}: prompt: is not needed", "leave the parameter out, and it is asked for at a terminal")
+
+
 TYPES: Final[Mapping[str, ValueType]] = {
     "text": VALUE_TYPES[str],
     "integer": VALUE_TYPES[int],
@@ -47,8 +60,13 @@ TYPES: Final[Mapping[str, ValueType]] = {
     "topic": ValueType(_topic, "the name of a topic"),
     "group": ValueType(_text, "the name of a group"),
     "broker": ValueType(VALUE_TYPES[int].convert, "the id of a broker"),
+    SECRET: ValueType(_secret, "a text", hidden=True),
 }
 """The types that a parameter can have."""
+FORM_TYPES: Final[Mapping[str, type]] = {
+    "integer": int, "broker": int, "number": float, "boolean": bool, SECRET: Secret,
+}  # fmt: skip
+"""Those that a form does not take as text."""
 
 
 def converted(parameter: PlaybookParameter, given: Any) -> Any:
@@ -85,7 +103,7 @@ def _check(parameter: PlaybookParameter, values: Mapping[str, Any]) -> None:
     value = values[parameter.name]
     if parameter.check is None or value is None:
         return
-    if not parameter.check.truth({**values, "value": value}):
+    if not evaluate(parameter.check.truth, parameter.check.names, {**values, "value": value}):
         raise UsageError(f"{parameter.name}: {value!r} does not meet `{parameter.check.text}`", parameter.description)
 
 

@@ -182,7 +182,7 @@ class PlaybookPlanner:
             hosts = host_names(variables.filled(act.hosts, self._session))
             if self._nodes is not None:
                 self._nodes.check(hosts)
-            told = shown(variables.filled(list(act.arguments.values()), self._session))
+            told = variables.describe(act, self._session)
             sentence = f"{act.verb} on {', '.join(hosts)}{' as root' if act.sudo else ''}: {told}"
             return PlannedStep(key, title, REMOTE, (sentence,), risk=Risk.DISRUPTIVE)
         if isinstance(act, ApprovalAct):

@@ -33,6 +33,7 @@ from logctl.admin.playbooks.fields import FaultList, PlaybookField, root
 from logctl.admin.playbooks.model import (
     CONTINUE,
     ROLLBACK,
+    SECRET,
     STOP,
     Act,
     ApprovalAct,
@@ -56,13 +57,20 @@ COMMON_FIELDS: Final = ("name", "when", "register", "on_failure", "undo", "gate"
 
 
 class _Scope(NamedTuple):
-    """What an expression may name here. `alike`: a variable -> the fact whose fields it has."""
+    """What an expression may name here. `alike`: a variable -> the fact whose fields it has. `secrets`: the
+    variables that must not be shown."""
 
     names: frozenset[str]
     alike: Mapping[str, str]
+    secrets: frozenset[str] = frozenset()
 
     def plus(self, name: str, like: str = "") -> _Scope:
-        return _Scope(self.names | {name}, {**self.alike, name: like} if like else self.alike)
+        return _Scope(self.names | {name}, {**self.alike, name: like} if like else self.alike, self.secrets)
+
+    def with_result(self, name: str, act: Act) -> _Scope:
+        """The scope behind a step that registers `name`."""
+        hidden = {name} if isinstance(act, RemoteAct) and act.hide_output else set()
+        return self.plus(name)._replace(secrets=self.secrets | hidden)
 
 
 def read_playbook(text: str, source: str) -> Playbook:
@@ -97,7 +105,8 @@ class _Reader:
             name = _matching(fields["name"], _NAME, "small letters, digits and hyphens")
         parameters = self._parameters(fields["parameters"]) if "parameters" in fields else ()
         known = frozenset(fields["parameters"].table()) if "parameters" in fields else frozenset()
-        steps = self._steps(fields["steps"], _Scope(known | FACTS.keys(), {"cluster": "cluster"}))
+        secrets = frozenset(parameter.name for parameter in parameters if parameter.type == SECRET)
+        steps = self._steps(fields["steps"], _Scope(known | FACTS.keys(), {"cluster": "cluster"}, secrets))
         description = fields["description"].text()
         contexts = fields["contexts"].texts() if "contexts" in fields else ()
         self._faults.raise_any()
@@ -127,7 +136,7 @@ class _Reader:
             with self._collecting():
                 found.append(self._step(field, scope))
                 if found[-1].register:
-                    scope = scope.plus(found[-1].register)
+                    scope = scope.with_result(found[-1].register, found[-1].act)
         return tuple(found)
 
     def _step(self, given: PlaybookField, scope: _Scope) -> PlaybookStep:
@@ -145,7 +154,7 @@ class _Reader:
         register = _variable(fields["register"]) if "register" in fields else ""
         if register in scope.names:
             fields["register"].refuse(f"there is a variable {register} already")
-        inside = scope.plus(register) if register else scope
+        inside = scope.with_result(register, act) if register else scope
         return PlaybookStep(
             _text(fields["name"], scope) if "name" in fields else _title(act),
             act,
@@ -207,11 +216,17 @@ class _Reader:
         whole = given.node.id == "scalar" and re.fullmatch(r"\$\{[^{}]+\}", given.node.value)
         if given.node.id != "sequence" and not whole:
             given.refuse("a command is a list: its program, then each argument", "run: [systemctl, status, kafka]")
-        return _remote("run", {"command": _value(given, scope)}, fields, scope)
+        return _remote("run", {"command": _value(given, scope._replace(secrets=frozenset()))}, fields, scope)
 
     def upload(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
         _refuse_outside(given)
         arguments = {"source": given.text(), "target": _value(fields["to"], scope)}
+        if "mode" in fields:
+            arguments["mode"] = fields["mode"].text()
+            if not re.fullmatch(r"[0-7]{3,4}", arguments["mode"]):
+                fields["mode"].refuse(f"{arguments['mode']!r} is not a file mode", "write it in octal: 0600")
+        if "owner" in fields:
+            arguments["owner"] = _text(fields["owner"], scope)
         return _remote("upload", arguments, fields, scope)
 
     def service(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
@@ -237,10 +252,10 @@ STEP_KINDS: Final[Mapping[str, StepKind]] = {
     "approve": StepKind(_Reader.approval),
     "tell": StepKind(_Reader.tell),
     "for_each": StepKind(_Reader.loop, ("as", "order", "where", "steps"), ("steps",)),
-    "run": StepKind(_Reader.run, ("hosts", "sudo", "deadline"), ("hosts",)),
-    "upload": StepKind(_Reader.upload, ("hosts", "to", "sudo", "deadline"), ("hosts", "to")),
+    "run": StepKind(_Reader.run, ("hosts", "sudo", "deadline", "hide_output"), ("hosts",)),
+    "upload": StepKind(_Reader.upload, ("hosts", "to", "mode", "owner", "sudo", "deadline"), ("hosts", "to")),
     "service": StepKind(_Reader.service, ("hosts", "deadline"), ("hosts",)),
-    "read": StepKind(_Reader.read, ("hosts", "sudo", "deadline"), ("hosts",)),
+    "read": StepKind(_Reader.read, ("hosts", "sudo", "deadline", "hide_output"), ("hosts",)),
 }
 """The field that says what a step does -> how it is read."""
 
@@ -253,6 +268,9 @@ def _parameter(name: str, given: PlaybookField, before: list[str]) -> PlaybookPa
     kind = fields["type"].one_of(tuple(TYPES))
     scope = _Scope(frozenset({*before, "value"}), {})
     parameter = PlaybookParameter(name, kind, fields["description"].text(), required="default" not in fields)
+    for written in ("default", "choices"):
+        if kind == SECRET and written in fields and fields[written].value() is not None:
+            fields[written].refuse(f"a secret has no {written}: the journal keeps the playbook's text", "remove it")
     if "choices" in fields:
         choices = tuple(_converted(parameter, one) for one in fields["choices"].each())
         parameter = parameter._replace(choices=choices)
@@ -318,6 +336,9 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
     for piece in found.pieces if isinstance(found, Template) else ():
         if isinstance(piece, Expression):
             _check_names(piece, field, scope)
+            for name in sorted(piece.names & scope.secrets):
+                hint = "only `run` and conditions read secrets; a change takes env:NAME or file:PATH as text"
+                field.refuse(f"{name} is a secret, and this text is shown and kept in the journal", hint)
     return found
 
 
@@ -369,9 +390,11 @@ def _duration_s(field: PlaybookField) -> float:
 
 def _remote(verb: str, arguments: dict[str, Any], fields: Mapping[str, PlaybookField], scope: _Scope) -> RemoteAct:
     """The act of a step on other machines, with the fields that all of them have."""
-    sudo = "sudo" in fields and fields["sudo"].one_of(("true", "false")) == "true"
+    sudo, hide_output = (
+        name in fields and fields[name].one_of(("true", "false")) == "true" for name in ("sudo", "hide_output")
+    )
     deadline_s = _duration_s(fields["deadline"]) if "deadline" in fields else 0.0
-    return RemoteAct(verb, _value(fields["hosts"], scope), arguments, sudo, deadline_s)
+    return RemoteAct(verb, _value(fields["hosts"], scope), arguments, sudo, deadline_s, hide_output)
 
 
 def _refuse_outside(field: PlaybookField) -> None:

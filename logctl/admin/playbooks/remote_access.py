@@ -16,7 +16,7 @@ from logctl.admin.playbooks.this_machine import THIS_MACHINE, carried_out_here
 from logctl.admin.remote.connection import AskSecret
 from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteFailed
 from logctl.admin.remote.nodes import RemoteNodes
-from logctl.errors import UsageError
+from logctl.errors import AccessDenied, Unreachable, UsageError
 
 
 def machines(session: Session, playbook: Playbook) -> NodeAccess | None:
@@ -72,10 +72,12 @@ class InventoryAccess:
     def _events(self, work: RemoteWork) -> Iterator[RemoteEvent]:
         nodes, given, timeout_s = self._opened(), work.arguments, work.timeout_s
         if work.verb == "run":
-            return nodes.run(work.hosts, given["command"], sudo=work.sudo, timeout_s=timeout_s)
+            return nodes.run(work.hosts, given["command"], sudo=work.sudo, timeout_s=timeout_s, label=work.description)
         if work.verb == "upload":
-            source = self._folder / given["source"]
-            return nodes.upload(work.hosts, source, given["target"], sudo=work.sudo, timeout_s=timeout_s)
+            source, target, owner = self._folder / given["source"], given["target"], given.get("owner")
+            mode = int(given["mode"], 8) if "mode" in given else None
+            owner = None if owner is None else str(owner)
+            return nodes.upload(work.hosts, source, target, mode=mode, owner=owner, sudo=work.sudo, timeout_s=timeout_s)
         if work.verb == "service":
             return nodes.service(work.hosts, given["action"], timeout_s=timeout_s)
         return nodes.read_file(work.hosts, given["path"], sudo=work.sudo, timeout_s=timeout_s)
@@ -87,4 +89,5 @@ def _answers(events: Iterable[RemoteEvent]) -> Iterator[HostAnswer]:
         if isinstance(event, RemoteDone):
             yield HostAnswer(event.host, event.code, event.text or event.complaint)
         elif isinstance(event, RemoteFailed):
-            yield HostAnswer(event.host, 1, event.error.message.removeprefix(f"{event.host}: "))
+            started = not isinstance(event.error, Unreachable | AccessDenied)
+            yield HostAnswer(event.host, 1, event.error.message.removeprefix(f"{event.host}: "), started)

@@ -13,21 +13,25 @@ TIMEOUT_S: Final = 60.0
 
 
 class RemoteWork(NamedTuple):
-    """A remote step whose expressions are replaced. `verb`: run, upload, service or read. `sudo`: as root."""
+    """A remote step whose expressions are replaced. `verb`: run, upload, service or read. `sudo`: as root.
+    `description`: the arguments without secrets, for messages."""
 
     verb: str
     hosts: tuple[str, ...]
     arguments: Mapping[str, Any]
     sudo: bool = False
     timeout_s: float = TIMEOUT_S
+    description: str = ""
 
 
 class HostAnswer(NamedTuple):
-    """What came of the work on one host. `exit_code` is 0 where the work is no command."""
+    """What came of the work on one host. `exit_code` is 0 where the work is no command. `started` is False
+    where the host was not reached or refused the login."""
 
     host: str
     exit_code: int
     output: str
+    started: bool = True
 
 
 class NodeAccess(Protocol):
@@ -53,11 +57,11 @@ def host_names(hosts: Any) -> tuple[str, ...]:
     return tuple(map(str, hosts)) if isinstance(hosts, list | tuple) else (str(hosts),)
 
 
-def work_of(act: RemoteAct, hosts: Any, arguments: Mapping[str, Any]) -> RemoteWork:
+def work_of(act: RemoteAct, hosts: Any, arguments: Mapping[str, Any], description: str) -> RemoteWork:
     """`hosts` and `arguments`: of the step, with their expressions replaced. Raises UsageError."""
     if act.verb == "run":
         command = arguments["command"]
         if not isinstance(command, list | tuple) or not command:
-            raise UsageError(f"{command!r} is not a command: it is a list of its program and its arguments")
+            raise UsageError(f"{description!r} is not a command: it is a list of its program and its arguments")
         arguments = {"command": [str(word) for word in command]}
-    return RemoteWork(act.verb, host_names(hosts), arguments, act.sudo, act.deadline_s or TIMEOUT_S)
+    return RemoteWork(act.verb, host_names(hosts), arguments, act.sudo, act.deadline_s or TIMEOUT_S, description)

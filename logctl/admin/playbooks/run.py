@@ -21,7 +21,7 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.changes.executor import Event
+from logctl.admin.changes.executor import Event, StepStarted
 from logctl.admin.changes.guard import name_of
 from logctl.admin.changes.history import DONE, read_history
 from logctl.admin.changes.journal import Journal
@@ -63,6 +63,7 @@ from logctl.admin.playbooks.runs import (
     plans_of,
     taken_up,
 )
+from logctl.admin.playbooks.secret_values import mask
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.admin.playbooks.way_back import NO_WAY_BACK, PlansToTakeBack, StepToTakeBack, steps_to_take_back
 from logctl.errors import (
@@ -75,6 +76,7 @@ from logctl.errors import (
     StalePlan,
     Unreachable,
 )
+from logctl.security.secrets import Secret
 
 _GATE_PATIENCE_S: Final = 300.0
 
@@ -111,7 +113,13 @@ class PlaybookTells(NamedTuple):
     text: str
 
 
-PlaybookEvent = PlaybookBegun | PlaybookStepChanged | PlaybookProgress | PlaybookWaits | PlaybookTells
+class PlaybookRollsBack(NamedTuple):
+    """A step with `on_failure: rollback` has failed."""
+
+
+PlaybookEvent = (
+    PlaybookBegun | PlaybookStepChanged | PlaybookProgress | PlaybookWaits | PlaybookTells | PlaybookRollsBack
+)
 Events = Generator[PlaybookEvent, None, Any]
 
 
@@ -150,6 +158,8 @@ class PlaybookRun:
         self._risk = Risk.SAFE
         self._failures: list[str] = []
         self._changed = record is not None
+        self._step_records = {} if record is None else dict(record.steps)
+        """The last record of each step, with the hidden output that the journal lacks."""
 
     def cancel(self) -> None:
         """Stop as soon as possible, from any thread."""
@@ -168,6 +178,7 @@ class PlaybookRun:
                     yield from self._steps(self._playbook.steps, "", PlaybookVariables(self._values))
                 except _TakeItBack as failed:
                     self._writes.turn_back()
+                    yield PlaybookRollsBack()
                     yield from self._take_all_back()
                     ending.outcome = outcome_of_rollback(self._whole_record())
                     raise failed.error from None
@@ -214,7 +225,9 @@ class PlaybookRun:
         """The run as the journal has it now."""
         from logctl.admin.playbooks.runs import read_runs
 
-        return read_runs(self._journal).find(self._writes.run_id)
+        record = read_runs(self._journal).find(self._writes.run_id)
+        record.steps.update(self._step_records)
+        return record
 
     def _now(self, timeout_s: float | None = None) -> Session:
         """The session with its whole time for the next piece of work; `cancel` ends that too."""
@@ -243,31 +256,38 @@ class PlaybookRun:
             yield self._note(PlaybookStepRecord(key, title, SKIPPED, value), f"{step.when.text} is false")
             return value
         if isinstance(step.act, LoopAct):
+            yield from self._pass_gate(step, key)
             yield from self._loop(step.act, key, variables)
             self._note(PlaybookStepRecord(key, title, DONE))
             return None
-        yield self._note(PlaybookStepRecord(key, title, BEGUN))
+        started = key in self._step_records and self._step_records[key].started
+        yield self._note(PlaybookStepRecord(key, title, BEGUN, started=started))
         try:
             yield from self._pass_gate(step, key)
             value = yield from self._act(step, key, variables)
         except Cancelled:
             raise
         except LogctlError as error:
-            yield self._note(PlaybookStepRecord(key, title, FAILED, error=error.message), error.message)
+            yield self._note(self._step_records[key]._replace(state=FAILED, error=error.message), error.message)
             if step.on_failure == CONTINUE and not self._session.deadline.cancelled:
                 self._failures.append(f"{title}: {error.message}")
                 return None
             if step.on_failure == ROLLBACK:
                 raise _TakeItBack(error) from None
             raise
-        done = self._note(PlaybookStepRecord(key, title, DONE, value))
+        done = self._note(PlaybookStepRecord(key, title, DONE, value if step.register else None))
         if not isinstance(step.act, TellAct):
             yield done._replace(sentences=("nothing to do",) if value == UNCHANGED else ())
         return value
 
     def _note(self, record: PlaybookStepRecord, *sentences: str) -> PlaybookStepChanged:
         self._writes.step(record)
+        self._step_records[record.key] = record
         return PlaybookStepChanged(record, sentences)
+
+    def _note_started(self, key: str, started: bool = True) -> None:
+        if self._step_records[key].started != started:
+            self._note(self._step_records[key]._replace(started=started))
 
     def _loop(self, loop: LoopAct, key: str, variables: PlaybookVariables) -> Events:
         begun = None if self._record is None else self._record.items.get(key)
@@ -301,7 +321,7 @@ class PlaybookRun:
         if isinstance(act, CheckAct):
             return (yield from self._check(act, key, variables))
         if isinstance(act, RemoteAct):
-            return (yield from self._remote(act, variables))
+            return (yield from self._remote(act, key, variables))
         if isinstance(act, ApprovalAct):
             question = shown(variables.filled(act.question, self._now()))
             if not self._front.approve(question):
@@ -339,6 +359,8 @@ class PlaybookRun:
         events = run.events(answer)
         try:
             for event in events:
+                if isinstance(event, StepStarted):
+                    self._note_started(key)
                 yield PlaybookProgress(key, event)
         finally:
             events.close()
@@ -367,15 +389,23 @@ class PlaybookRun:
                 raise
             return False
 
-    def _remote(self, act: RemoteAct, variables: PlaybookVariables) -> Events:
-        hosts = variables.filled(act.hosts, self._now())
+    def _remote(self, act: RemoteAct, key: str, variables: PlaybookVariables) -> Events:
+        hosts, arguments = variables.filled([act.hosts, act.arguments], self._now())
+        work = work_of(act, hosts, arguments, variables.describe(act, self._now()))
+        assert self._front.nodes is not None, "a front end that runs such steps gives access to nodes"
+        self._front.nodes.check(work.hosts)
         found = {}
         self._changed = True
-        assert self._front.nodes is not None, "a front end that runs such steps gives access to nodes"
-        for answer in self._front.nodes.answers(work_of(act, hosts, variables.filled(act.arguments, self._now()))):
-            found[answer.host] = {"exit_code": answer.exit_code, "output": answer.output}
-            if answer.output.strip():
-                yield PlaybookTells(f"{answer.host}: {answer.output.rstrip()}")
+        started = self._step_records[key].started
+        self._note_started(key)  # before the work: the process may be killed during it
+        for answer in self._front.nodes.answers(work):
+            started |= answer.started
+            is_hidden = act.hide_output and answer.started
+            output = Secret(answer.output) if is_hidden else mask(answer.output, variables.values)
+            found[answer.host] = {"exit_code": answer.exit_code, "output": output}
+            if isinstance(output, str) and output.strip():
+                yield PlaybookTells(f"{answer.host}: {output.rstrip()}")
+        self._note_started(key, started)
         failed = [f"{host}: exit code {one['exit_code']}" for host, one in found.items() if one["exit_code"]]
         if failed:
             raise OperationFailed(f"failed on {', '.join(failed)}")

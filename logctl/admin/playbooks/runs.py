@@ -22,6 +22,7 @@ from logctl.admin.changes.journal import Journal, entry_time, written_by
 from logctl.admin.changes.runner import ChangeRun, Origin, take_up
 from logctl.admin.contexts.session import Session
 from logctl.errors import LogctlError, UsageError
+from logctl.security.secrets import concealed
 
 BEGUN: Final = "begun"
 SKIPPED: Final = "skipped"
@@ -33,13 +34,15 @@ OVER: Final = (DONE, SKIPPED, TAKEN_BACK, STAYS)
 
 
 class PlaybookStepRecord(NamedTuple):
-    """What became of a step. `state`: begun, done, skipped, failed, taken back or stays (it has no way back)."""
+    """What became of a step. `state`: begun, done, skipped, failed, taken back or stays (it has no way back).
+    `started`: an attempt got as far as the cluster or a machine, so that there may be something to undo."""
 
     key: str
     title: str
     state: str
     value: Any = None
     error: str = ""
+    started: bool = True
 
 
 class PlaybookRecord:
@@ -77,7 +80,7 @@ class PlaybookRecord:
         """Take in an entry that follows."""
         event = entry["event"].removeprefix(f"{OF_PLAYBOOKS}-")
         if event == "step":
-            record = PlaybookStepRecord(**{name: entry[name] for name in PlaybookStepRecord._fields})
+            record = PlaybookStepRecord(**{name: entry[name] for name in PlaybookStepRecord._fields if name in entry})
             self.steps.pop(record.key, None)  # the order is that of the last entries
             self.steps[record.key] = record
         elif event == "items":
@@ -186,7 +189,7 @@ class RunJournal:
 
     def _write(self, event: str, **more: Any) -> None:
         name = f"{OF_PLAYBOOKS}-{event}" if event else OF_PLAYBOOKS
-        self._journal.append({"id": self.run_id, "at": entry_time(), "event": name, **more})
+        self._journal.append({"id": self.run_id, "at": entry_time(), "event": name, **concealed(more)})
 
 
 def outcome_of_rollback(record: PlaybookRecord) -> str:

@@ -3,14 +3,19 @@ item of a loop, and facts of the cluster, which are fetched anew for each expres
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
+from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.contexts.session import Session
-from logctl.admin.playbooks.expressions import Expression, filled, names_in
+from logctl.admin.playbooks.expressions import Expression, filled, names_in, shown
 from logctl.admin.playbooks.facts import FACTS, ORDERS, observed
-from logctl.admin.playbooks.model import LoopAct
+from logctl.admin.playbooks.model import LoopAct, RemoteAct
 from logctl.admin.playbooks.projection import Projection
+from logctl.admin.playbooks.secret_values import evaluate, secrets_in
+from logctl.errors import OperationFailed
+from logctl.security.secrets import HIDDEN
 
 
 class PlaybookVariables:
@@ -34,21 +39,31 @@ class PlaybookVariables:
 
     def filled(self, value: Any, session: Session) -> Any:
         """The value with its expressions replaced. Raises OperationFailed."""
-        return filled(value, self._read(names_in(value), session))
+        names = names_in(value)
+        return evaluate(partial(filled, value), names, self._read(names, session))
+
+    def describe(self, act: RemoteAct, session: Session) -> str:
+        """The arguments of a remote step for the operator, without the words that read a secret."""
+        secret = {name for name, value in self.values.items() if any(secrets_in(value))}
+        words = [word for value in act.arguments.values() for word in (value if isinstance(value, list) else [value])]
+        return shown([HIDDEN if names_in(word) & secret else self.filled(word, session) for word in words])
 
     def truth(self, condition: Expression, session: Session) -> bool:
         """Raises OperationFailed."""
-        return condition.truth(self._read(condition.names, session))
+        return evaluate(condition.truth, condition.names, self._read(condition.names, session))
 
     def items(self, loop: LoopAct, session: Session) -> list[Any]:
         """What the loop goes through now, in its order."""
         found = observed(session, [f"{loop.noun}s"], self._projection)[f"{loop.noun}s"]
-        if loop.where is not None:
-            outer = self._read(loop.where.names - {loop.variable}, session)
-            found = [one for one in found if loop.where.truth({**outer, loop.variable: one})]
+        if (where := loop.where) is not None:
+            outer = self._read(where.names - {loop.variable}, session)
+            found = [one for one in found if evaluate(where.truth, where.names, {**outer, loop.variable: one})]
         return sorted(found, key=ORDERS[loop.noun][loop.order])
 
-    def _read(self, names: Iterable[str], session: Session) -> dict[str, Any]:
+    def _read(self, names: frozenset[str], session: Session) -> dict[str, Any]:
+        if lost := sorted(name for name in names if secrets_missing(self.values.get(name))):
+            hint = "start a new run with `logctl playbook run`"
+            raise OperationFailed(f"{lost[0]} is hidden output, which the journal does not keep", hint)
         facts = [name for name in names if name in FACTS]
         return {**self.values, **(observed(session, facts, self._projection) if facts else {})}
 

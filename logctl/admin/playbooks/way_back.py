@@ -47,11 +47,13 @@ def steps_to_take_back(
                 name = f"{key}.{item_name(step.act.noun, item)}."
                 inner = variables.inside(step.act.variable, item)
                 yield from steps_to_take_back(step.act.steps, record, inner, name)
-        elif key in record.steps and record.steps[key].state in (BEGUN, DONE, FAILED) and _has_done_something(step):
+        elif key in record.steps and _has_done_something(step, record.steps[key]):
             yield StepToTakeBack(record.steps[key], step, variables)
 
 
-def _has_done_something(step: PlaybookStep) -> bool:
+def _has_done_something(step: PlaybookStep, record: PlaybookStepRecord) -> bool:
+    if not record.started or record.state not in (BEGUN, DONE, FAILED):
+        return False
     return bool(step.undo) or isinstance(step.act, ChangeAct | RemoteAct)
 
 

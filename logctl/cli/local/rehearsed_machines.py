@@ -10,7 +10,6 @@ from typing import Final
 from logctl import local
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.nodes.restart import start_node
-from logctl.admin.playbooks.expressions import shown
 from logctl.admin.playbooks.remote_nodes import HostAnswer, RemoteWork
 from logctl.admin.playbooks.this_machine import THIS_MACHINE
 from logctl.cli.shell.output import note
@@ -40,7 +39,7 @@ class RehearsedMachines:
             if work.verb == "service":
                 self._service(name, work.arguments["action"])
             else:
-                note(f"{name}: not done in a rehearsal: {work.verb} {shown(list(work.arguments.values()))}")
+                note(f"{name}: not done in a rehearsal: {work.verb} {work.description}")
             yield HostAnswer(name, 0, "")
 
     def _service(self, name: str, action: str) -> None:

@@ -10,12 +10,14 @@ from logctl.admin.changes.executor import GateClosed, Progressed, StepStarted, V
 from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.listings.text import neutral
 from logctl.admin.playbooks.listings import PlaybookRunItem, run_item
+from logctl.admin.playbooks.model import SECRET, PlaybookParameter
 from logctl.admin.playbooks.planning import CHANGES, TOLD, PlaybookPlan
 from logctl.admin.playbooks.run import (
     Events,
     PlaybookBegun,
     PlaybookEvent,
     PlaybookProgress,
+    PlaybookRollsBack,
     PlaybookStepChanged,
     PlaybookTells,
     PlaybookWaits,
@@ -24,6 +26,7 @@ from logctl.admin.playbooks.runs import STAYS, TAKEN_BACK
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Pulse
+from logctl.cli.shell.prompts import ask_unseen
 from logctl.errors import LogctlError
 
 Answer = TypeVar("Answer")
@@ -105,6 +108,8 @@ class PlaybookAccount:
             if record.state != "begun":
                 what = f" ({'; '.join(event.sentences)})" if event.sentences else ""
                 self._pulse.print_line(f"{record.key}  {record.title}: {record.state}{what}")
+        elif isinstance(event, PlaybookRollsBack):
+            self._turned_back = True
         elif isinstance(event, PlaybookWaits):
             self._pulse.doing = f"{event.key}  {event.sentence}, {event.left_s:.0f} s at most"
         elif isinstance(event, PlaybookTells):
@@ -142,10 +147,13 @@ def approver(label: str, always: bool) -> Callable[[str], bool]:
     return (lambda question: True) if always else lambda question: approved(question, label)
 
 
-def asked(name: str, description: str) -> str | None:
+def asked(parameter: PlaybookParameter) -> str | None:
     """A parameter that was not given, typed at the terminal; None where there is none, or for nothing."""
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
         return None
-    sys.stderr.write(f"{neutral(name)} ({neutral(description.strip())}): ")
+    prompt = f"{neutral(parameter.name)} ({neutral(parameter.description.strip())})"
+    if parameter.type == SECRET:
+        return ask_unseen(prompt) or None
+    sys.stderr.write(f"{prompt}: ")
     sys.stderr.flush()
     return sys.stdin.readline().strip() or None

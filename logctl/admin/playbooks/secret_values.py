@@ -1,0 +1,52 @@
+"""Secrets among a playbook's variables: parameters of type `secret`, and output of steps with `hide_output`.
+
+They are `Secret` objects, revealed only while an expression is evaluated. The reader allows them only in conditions and
+in the words of a command, so they cannot reach a title, a message or the plan of a change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, TypeVar
+
+from logctl.errors import OperationFailed
+from logctl.security.secrets import HIDDEN, Secret
+
+Result = TypeVar("Result")
+
+
+def secrets_in(value: Any) -> Iterator[str]:
+    """The texts of the secrets in a variable, or in a table of variables."""
+    if isinstance(value, Secret):
+        yield value.reveal()
+    elif isinstance(value, Mapping):
+        for inner in value.values():
+            yield from secrets_in(inner)
+
+
+def evaluate(
+    expression: Callable[[Mapping[str, Any]], Result], names: Iterable[str], values: Mapping[str, Any]
+) -> Result:
+    """Evaluate an expression that reads `names`. Raises OperationFailed, without quoting a secret."""
+    read = {name: values[name] for name in names if name in values}
+    try:
+        return expression(_revealed(read))
+    except OperationFailed:
+        secret = sorted(name for name, value in read.items() if any(secrets_in(value)))
+        if not secret:
+            raise
+    hint = "the reason could quote the secret; try the expression with a parameter of type text"
+    raise OperationFailed(f"an expression that reads {', '.join(secret)} has no usable value", hint)
+
+
+def _revealed(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {name: _revealed(inner) for name, inner in value.items()}
+    return value.reveal() if isinstance(value, Secret) else value
+
+
+def mask(text: str, values: Mapping[str, Any]) -> str:
+    """Replace the secrets of the variables in the output of a command."""
+    for secret in sorted({secret.strip() for secret in secrets_in(values)} - {""}, key=len, reverse=True):
+        text = text.replace(secret, HIDDEN)
+    return text
