@@ -2,22 +2,10 @@
 
 from __future__ import annotations
 
-from functools import lru_cache
-
+from logctl.wire.offsets_topic import partition_for as partition_for
 from logctl.wire.primitives import uuid_text
 
 OFFSETS_TOPIC = "__consumer_offsets"
-
-
-@lru_cache(maxsize=65536)
-def partition_for(group_id: str, partition_count: int) -> int:
-    """The partition of `__consumer_offsets` that holds the group: the absolute value of Java's String.hashCode, modulo
-    their number (and 0 for the one hash whose absolute value Java cannot express)."""
-    code = 0
-    units = group_id.encode("utf-16-be", "surrogatepass")
-    for place in range(0, len(units), 2):
-        code = (31 * code + (units[place] << 8 | units[place + 1])) & 0xFFFFFFFF
-    return (min(code, (1 << 32) - code) & 0x7FFFFFFF) % partition_count
 
 
 def classic_member_id(prefix: str, fresh: bytes) -> str:
