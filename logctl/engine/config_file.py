@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.errors import UsageError
+from logctl.files.sizes import SETTINGS_MAX_BYTES
 
 if TYPE_CHECKING:
     import yaml
@@ -39,7 +40,7 @@ def read_config(path: str) -> list[ConfigFileEntry]:
     """The entries of the file at `path`. Raises UsageError that names the file and the line."""
     from logctl.files.text import read_text
 
-    text = read_text(path, legacy="iso-8859-1" if _named(path, ".properties") else "")
+    text = read_text(path, legacy="iso-8859-1" if _named(path, ".properties") else "", max_bytes=SETTINGS_MAX_BYTES)
     entries = list(_properties(text, path) if _is_properties(text, path) else _yaml(text, path))
     _refuse_duplicates(entries)
     return [entry._replace(from_file=True) for entry in entries]

@@ -22,6 +22,7 @@ from typing import Final
 
 from logctl.engine.config_file import ConfigFileEntry
 from logctl.errors import UsageError
+from logctl.files.sizes import SETTINGS_MAX_BYTES
 
 _REFERENCE: Final = re.compile(r"\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}")
 _PROVIDERS: Final = "config.providers"
@@ -101,7 +102,7 @@ def _from_directory(parameters: Parameters, path: str, key: str) -> str:
     from logctl.files.text import read_text
 
     _check_allowed(parameters, path)
-    return read_text(str(Path(path, key)))
+    return read_text(str(Path(path, key)), max_bytes=SETTINGS_MAX_BYTES)
 
 
 def _check_allowed(parameters: Parameters, path: str) -> None:

@@ -20,8 +20,10 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from logctl.errors import UsageError
+from logctl.files.sizes import SETTINGS_MAX_BYTES
 from logctl.files.text import read_text
 
+_NAME_MAX: Final = 1000
 _BLANK: Final = " \t\f"
 _TRIMMED: Final = "".join(map(chr, range(0x21)))
 """What java.lang.String.trim removes."""
@@ -39,7 +41,7 @@ class Pair(NamedTuple):
 def read(path: str, purpose: str = "") -> list[Pair]:
     """The pairs of a file in order, repeated names included, as Apache Kafka takes them. `purpose`: the option that
     names the file. Raises UsageError naming file and line."""
-    return parse_settings(read_text(path, purpose, legacy="iso-8859-1"), path)
+    return parse_settings(read_text(path, purpose, legacy="iso-8859-1", max_bytes=SETTINGS_MAX_BYTES), path)
 
 
 def parse_settings(text: str, source: str) -> list[Pair]:
@@ -86,6 +88,8 @@ def _pair(line: str, number: int, source: str) -> Pair:
     name = _unescaped(line[:end], where)
     if not name:
         raise UsageError(f"{where}: there is no name before the separator", "a property has the form name=value")
+    if len(name) > _NAME_MAX:
+        raise UsageError(f"{where}: the name has over {_NAME_MAX} characters", "a property has the form name=value")
     return Pair(name, _unescaped(rest, where), number)
 
 

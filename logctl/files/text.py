@@ -13,6 +13,7 @@ import sys
 from typing import Final
 
 from logctl.errors import UsageError
+from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_file, read_stream
 
 STDIN: Final = "-"
 
@@ -33,20 +34,19 @@ _OF_ANOTHER_ENCODING: Final = re.compile(rb"[\x80-\x9f]|[\xc3-\xdf][\xa0-\xbf]")
 """What no text in ISO 8859-1 has: control characters, and letters followed by signs, as UTF-8 and GBK look in it."""
 
 
-def read_text(path: str, purpose: str = "", *, legacy: str = "") -> str:
+def read_text(path: str, purpose: str = "", *, legacy: str = "", max_bytes: int = DOCUMENT_MAX_BYTES) -> str:
     """The text of a file; '-' reads standard input. `purpose` begins the message where it cannot be read: the option or
     the property that names the file. `legacy`: see `decoded`. Raises UsageError."""
     lead = f"{purpose}: " if purpose else ""
-    return decoded(read_bytes(path, purpose), f"{lead}{source_name(path)}", legacy=legacy)
+    return decoded(read_bytes(path, purpose, max_bytes), f"{lead}{source_name(path)}", legacy=legacy)
 
 
-def read_bytes(path: str, purpose: str = "") -> bytes:
+def read_bytes(path: str, purpose: str = "", max_bytes: int = DOCUMENT_MAX_BYTES) -> bytes:
     """The same before it is decoded."""
     try:
         if path == STDIN:
-            return sys.stdin.buffer.read() if sys.stdin is not None else b""
-        with open(path, "rb") as file:
-            return file.read()
+            return read_stream(sys.stdin.buffer, "stdin", max_bytes) if sys.stdin is not None else b""
+        return read_file(path, max_bytes)
     except OSError as error:
         lead = f"{purpose}: " if purpose else ""
         raise UsageError(f"{lead}{source_name(path)} cannot be read: {reason(error)}") from None

@@ -1,15 +1,20 @@
 """YAML, and so JSON, as a tree of nodes, each with its line. Scalars are not interpreted: they are the text that was
-written, so that `no`, `0x10` and `1_000` are not turned into something else.
+written, so that `no`, `0x10` and `1_000` are not turned into something else. Merge keys (`<<: *name`) are resolved.
 """
 
 from __future__ import annotations
 
+import math
 import re
+from collections.abc import Iterable
 from typing import Any, Final
 
 from logctl.errors import UsageError
 from logctl.files.json_text import GivenFloat
 
+_MERGE: Final = "tag:yaml.org,2002:merge"
+_DEPTH_MAX: Final = 100
+_ALIASED_NODES_MAX: Final = 1_000_000
 _PAIR: Final = re.compile(r"(?<!\\)\\u(d[89ab][0-9a-f]{2})\\u(d[c-f][0-9a-f]{2})", re.IGNORECASE)
 
 
@@ -19,7 +24,12 @@ def compose(text: str, source: str, hint: str = "") -> list[Any]:
 
     loader: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     try:
-        return [node for node in yaml.compose_all(_yaml_from_json(text), loader) if node is not None]
+        converted = _yaml_from_json(text)
+        _check_extent(yaml.parse(converted, loader), source)
+        roots = [node for node in yaml.compose_all(converted, loader) if node is not None]
+        for root in roots if "<<" in text else ():
+            _merge_keys(root, source)
+        return roots
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         line = f":{mark.line + 1}" if mark else ""
@@ -32,6 +42,50 @@ def compose(text: str, source: str, hint: str = "") -> list[Any]:
         raise UsageError(f"{source}: this is not YAML: {str(error).splitlines()[0]}", hint) from None
     except RecursionError:
         raise UsageError(f"{source}: this is nested too deeply", hint) from None
+
+
+def _check_extent(events: Iterable[Any], source: str) -> None:
+    """Raises UsageError for nesting that would overflow libyaml's stack, and for aliases that unfold without bound."""
+    import yaml
+
+    sizes: dict[str | None, float] = {}
+    begun: list[tuple[str | None, float]] = []
+    aliased = 0.0
+    for written, event in enumerate(events):
+        if isinstance(event, yaml.CollectionStartEvent):
+            begun.append((event.anchor, written + aliased))
+            sizes[event.anchor] = math.inf  # for an alias inside its own anchor
+        elif isinstance(event, yaml.CollectionEndEvent):
+            anchor, before = begun.pop()
+            sizes[anchor] = written + aliased - before
+        elif isinstance(event, yaml.AliasEvent):
+            aliased += sizes.get(event.anchor, 1)
+        if len(begun) > _DEPTH_MAX:
+            raise UsageError(f"{source}: this is nested too deeply", f"at most {_DEPTH_MAX} levels are read")
+        if aliased > _ALIASED_NODES_MAX:
+            raise UsageError(f"{source}: an alias (*name) unfolds this file to over {_ALIASED_NODES_MAX:,} values")
+
+
+def _merge_keys(node: Any, source: str) -> None:
+    """Replace each `<<` by the fields that it names. A mapping's own fields win, then those merged first. PyYAML's
+    merging would hide a field that is given twice."""
+    if node.id == "sequence":
+        for item in node.value:
+            _merge_keys(item, source)
+    if node.id != "mapping":
+        return
+    pairs = [(key, value) for key, value in node.value if key.tag != _MERGE]
+    names = {str(key.value) for key, _ in pairs}
+    for key, value in node.value:
+        _merge_keys(value, source)
+        if key.tag != _MERGE:
+            continue
+        for merged in value.value if value.id == "sequence" else [value]:
+            if merged.id != "mapping":
+                raise UsageError(f"{source}:{key.start_mark.line + 1}: << merges a mapping, or a list of mappings")
+            pairs += [pair for pair in merged.value if str(pair[0].value) not in names]
+            names.update(str(name.value) for name, _ in merged.value)
+    node.value = pairs
 
 
 def _unseen(text: str, index: int) -> str:

@@ -20,15 +20,11 @@ from typing import Final, NamedTuple
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
-from cryptography.hazmat.primitives.serialization import (
-    Encoding,
-    NoEncryption,
-    PrivateFormat,
-    load_pem_private_key,
-)
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from logctl.errors import OperationFailed, UsageError
+from logctl.files.sizes import KEYS_MAX_BYTES, read_file
 
 CERTIFICATE: Final = "ca.pem"
 KEY: Final = "ca.key"
@@ -58,8 +54,8 @@ class CertificateAuthority:
         if not (folder / KEY).exists():
             raise UsageError(f"{folder} has {CERTIFICATE}, but not its key {KEY}", "sign where the key is kept")
         try:
-            self._certificate = x509.load_pem_x509_certificate((folder / CERTIFICATE).read_bytes())
-            key = load_pem_private_key((folder / KEY).read_bytes(), None)
+            self._certificate = x509.load_pem_x509_certificate(read_file(folder / CERTIFICATE, KEYS_MAX_BYTES))
+            key = load_pem_private_key(read_file(folder / KEY, KEYS_MAX_BYTES), None)
         except (OSError, ValueError) as error:
             raise OperationFailed(f"the authority in {folder} cannot be read: {error}") from None
         assert isinstance(key, ec.EllipticCurvePrivateKey)
@@ -145,7 +141,7 @@ def _write(path: Path, data: bytes, mode: int = 0o600) -> None:
 def found_in(path: Path) -> FoundCertificate:
     """Raises UsageError for a file without a certificate in PEM."""
     try:
-        certificate = x509.load_pem_x509_certificate(path.read_bytes())
+        certificate = x509.load_pem_x509_certificate(read_file(path, KEYS_MAX_BYTES))
     except OSError as error:
         raise UsageError(f"{path} cannot be read: {(error.strerror or str(error)).lower()}") from None
     except ValueError:

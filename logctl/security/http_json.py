@@ -17,6 +17,7 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 from logctl.errors import UsageError
+from logctl.files.sizes import KEYS_MAX_BYTES, read_file
 
 _TIMEOUT_S: Final = 5.0
 _RESPONSE_BYTES_MAX: Final = 4 << 20
@@ -35,6 +36,8 @@ class JsonEndpoint:
         self.url = url
         parts = urlsplit(url)
         try:
+            if ca_file and parts.scheme == "https":
+                read_file(ca_file, KEYS_MAX_BYTES)  # OpenSSL reads without a limit
             context = ssl.create_default_context(cafile=ca_file or None) if parts.scheme == "https" else None
         except OSError as error:
             raise UsageError(f"the certificates in {ca_file} cannot be read: {error}") from None

@@ -6,7 +6,8 @@
     prompt:               asked for at the terminal, unseen
 
 Inside other text the notation of Apache's config providers stands for the same: ${env:NAME}, ${file:PATH:KEY} (a key of
-a .properties file) and ${directory:DIR:FILE}.
+a .properties file) and ${directory:DIR:FILE}. As in Apache Kafka these files may have any mode: containers often get
+their secrets mounted with 0644.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from typing import Final
 
 from logctl.errors import UsageError
 from logctl.files.properties import parse_settings
+from logctl.files.sizes import SETTINGS_MAX_BYTES, read_stream
 from logctl.files.text import decoded
 from logctl.security.secrets import Secret
 
@@ -76,8 +78,9 @@ def _provided(provider: str, place: str, key: str, purpose: str) -> str:
     if provider == "env":
         return _from_environment(key, purpose)
     if provider == "directory":
-        return from_file(os.path.join(place, key), purpose)
-    held = {pair.name: pair.value for pair in parse_settings(from_file(place or key, purpose), place or key)}
+        return from_file(os.path.join(place, key), purpose, private=False)
+    text = from_file(place or key, purpose, private=False)
+    held = {pair.name: pair.value for pair in parse_settings(text, place or key)}
     if key not in held:
         raise UsageError(f"{purpose}: there is no {key} in {place}")
     return held[key]
@@ -89,13 +92,14 @@ def _from_environment(name: str, purpose: str) -> str:
     return os.environ[name]
 
 
-def from_file(path: str, purpose: str) -> str:
-    """The text of a file that is its owner's alone, without line breaks at its end. Raises UsageError."""
+def from_file(path: str, purpose: str, *, private: bool = True) -> str:
+    """The text of a file, without line breaks at its end. `private`: only its owner may read it. Raises UsageError."""
     path = os.path.expanduser(path)
     try:
         with open(path, "rb") as file:
-            refuse_open_to_others(path, os.fstat(file.fileno()), purpose)
-            data = file.read()
+            if private:
+                refuse_open_to_others(path, os.fstat(file.fileno()), purpose)
+            data = read_stream(file, f"{purpose}: {path}", SETTINGS_MAX_BYTES)
     except OSError as error:
         raise UsageError(f"{purpose}: {path} cannot be read: {(error.strerror or str(error)).lower()}") from None
     try:

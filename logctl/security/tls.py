@@ -20,6 +20,7 @@ from contextlib import contextmanager
 from typing import Final, NamedTuple
 
 from logctl.errors import UsageError
+from logctl.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.files.text import decoded, encoding_of
 from logctl.security import jks
 from logctl.security.secrets import Secret
@@ -177,8 +178,7 @@ def _content(store: Store) -> bytes:
         return data
     assert store.path is not None
     try:
-        with open(os.path.expanduser(store.path), "rb") as file:
-            data = file.read()
+        data = read_file(os.path.expanduser(store.path), KEYS_MAX_BYTES)
     except OSError as error:
         raise UsageError(f"{_where(store)} cannot be read: {(error.strerror or str(error)).lower()}") from None
     if encoding_of(data)[1] != "utf-8":  # of a certificate that a shell of Windows wrote into a file

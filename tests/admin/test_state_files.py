@@ -134,7 +134,6 @@ WRONG = {
         "owner: a\ntopics: [{name: c}]\n---\nowner: a\ntopics: [{name: c}]\n",
         "1.yaml:5: topic c is declared twice; first in 1.yaml:2",
     ),
-    "merge keys": ("owner: a\n<<: {topics: []}\n", "1.yaml:2: <<: there is no such field"),
     "too deep": ("owner: " + "[" * 100_000, "this is n"),
 }
 

@@ -14,6 +14,7 @@ from logctl.admin.access.users import (
     refuse_unreadable,
     typed_password,
 )
+from logctl.files.sizes import SETTINGS_MAX_BYTES
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -49,7 +50,7 @@ class UserRequest(NamedTuple):
         if self.password == ASK:
             return typed_password(session.front_end.ask_new(f"password of user {self.name}"))
         if self.password == STDIN:
-            typed = sys.stdin.readline() if sys.stdin.isatty() else read_text(STDIN)
+            typed = sys.stdin.readline() if sys.stdin.isatty() else read_text(STDIN, max_bytes=SETTINGS_MAX_BYTES)
             return typed_password(typed.partition("\n")[0])
         refuse_unreadable(self.name, self.password)
         return self.password

@@ -22,7 +22,12 @@ Fields = dict[str, Any]
 def parse(text: str, source: str, known: Mapping[str, Sequence[str]]) -> tuple[str | None, dict[str, Fields]]:
     """The current context and the fields of each by name. `known`: fields, with the values they may have, where these
     are few. Raises UsageError."""
-    roots = compose(text, source)
+    roots = [root for root in compose(text, source) if not _is_empty(root)]
+    if len(roots) > 1:
+        raise UsageError(
+            f"{source}, line {roots[1].start_mark.line + 1}: a second YAML document begins here",
+            "move its contexts under `contexts` of the first document, and remove the line ---",
+        )
     return _Reader(source, known).contexts(roots[0]) if roots else (None, {})
 
 
@@ -78,6 +83,8 @@ class _Reader:
         for field, (_, value) in fields.items():
             several = field == "directories" and isinstance(value, yaml.SequenceNode)
             texts = [self._text(one, f"{what}.{field}") for one in (value.value if several else [value])]
+            if field == "sudo":
+                texts = [text.lower() for text in texts]
             for text in texts:
                 expected = inventory.FIELDS[field](text)
                 if expected:

@@ -29,6 +29,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from logctl.errors import UsageError
+from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_stream
 from logctl.folders import NoHome, config_home
 
 GUARDS: Final = ("none", "confirm", "type-name", "read-only")
@@ -148,7 +149,7 @@ def load() -> Contexts:
     try:
         with open(place, "rb") as file:
             status = os.fstat(file.fileno())
-            data = file.read()
+            data = read_stream(file, str(place), DOCUMENT_MAX_BYTES)
     except FileNotFoundError:
         return Contexts()
     except OSError as error:

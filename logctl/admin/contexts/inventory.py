@@ -34,7 +34,7 @@ _NODE_NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
 _USER: Final = re.compile(r"[\w.][\w.@\\-]*\$?")
 _UNIT: Final = re.compile(r"[A-Za-z0-9:_.\\][A-Za-z0-9:_.@\\-]*")
 _JUMP: Final = re.compile(r"(?:([^@\s]+)@)?(\[[^\]\s]+\]|[^:\s]+)(?::(\d+))?")
-_FLAGS: Final = {"true": True, "yes": True, "false": False, "no": False}
+_FLAGS: Final = {"true": True, "yes": True, "false": False, "no": False, "on": True, "off": False}
 
 
 class RemoteHost(NamedTuple):

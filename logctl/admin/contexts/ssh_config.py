@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.errors import UsageError
+from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_file
 
 if TYPE_CHECKING:
     import paramiko
@@ -66,7 +67,7 @@ def _parsed(path: Path, stamp: int) -> paramiko.SSHConfig:
 
 def _lines(path: Path, section: str, depth: int) -> Iterator[str]:
     """Of the file and those that it includes. `section`: the line `Host` or `Match` that it begins in."""
-    for line in path.read_text(encoding="utf-8").splitlines():
+    for line in read_file(path, DOCUMENT_MAX_BYTES).decode().splitlines():
         word, *patterns = line.replace("=", " ", 1).split() or [""]
         if word.lower() in ("host", "match"):
             section = line

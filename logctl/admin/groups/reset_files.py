@@ -90,9 +90,9 @@ def _rows(text: str, source: str) -> Iterator[tuple[int, list[str]]]:
 
 def _delimiter(text: str) -> str:
     """What stands between the cells: spreadsheets write semicolons where a comma is the decimal sign."""
-    first = next((line for line in text.split("\n") if line.strip()), "")
+    first = next((line for line in text.split("\n") if line.strip()), "")[: csv.field_size_limit()]
     if first.startswith("sep="):
-        return first[4:5] or ","
+        return first[4:5].strip('"') or ","
     return next((one for one in ",;\t" if len(next(csv.reader([first], delimiter=one))) >= 3), ",")
 
 

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, TypeAlias
 
 from logctl.errors import UsageError
+from logctl.files.sizes import ARTIFACT_MAX_BYTES, check_size, read_file
 from logctl.wire import compression
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError
@@ -96,6 +97,7 @@ def read_batches(path: Path, start: int = 0, limit: int | None = None) -> Iterat
                 size = _checked_size(path, position, head)
                 if size > end - position:
                     return
+                check_size(size, f"the batch at position {position} of {path}", ARTIFACT_MAX_BYTES)
                 data = head + file.read(size - HEADER_BYTES)
                 header = read_header(data)
                 yield StoredBatch(path, position, header, crc32c(memoryview(data)[CRC_START:]) == header.crc, data)
@@ -162,7 +164,7 @@ def _entries(path: Path, entry: struct.Struct) -> Iterator[tuple[int, ...]]:
 
 def _read(path: Path) -> bytes:
     try:
-        return path.read_bytes()
+        return read_file(path, ARTIFACT_MAX_BYTES)
     except OSError as error:
         raise _unreadable(path, error) from None
 

@@ -15,6 +15,7 @@ from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.known_hosts import HostKey, KnownHosts
 from logctl.admin.wording import counted
 from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
+from logctl.files.sizes import KEYS_MAX_BYTES, read_file
 
 if TYPE_CHECKING:
     import paramiko
@@ -199,5 +200,6 @@ def _key_in(path: str, ask: AskSecret) -> paramiko.PKey:
 
 
 def _read_key(path: str, passphrase: str | None) -> paramiko.PKey:
+    read_file(os.path.expanduser(path), KEYS_MAX_BYTES)  # paramiko reads without a limit
     key: paramiko.PKey = loaded_paramiko().PKey.from_path(path, None if passphrase is None else passphrase.encode())
     return key

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.errors import UsageError
+from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 _LIBRARY: Final = re.compile(r"\.cpython-[^/]*\.so$")
 _HINT: Final = "build it with packaging/executable in a checkout of logctl, and name it with --executable FILE"
@@ -34,7 +35,7 @@ def executable_at(path: str | None) -> LogctlExecutable:
         raise UsageError("this logctl is not one executable file that could be copied to a machine", _HINT)
     place = Path(path or sys.argv[0]).expanduser().absolute()
     try:
-        data = place.read_bytes()
+        data = read_file(place, ARTIFACT_MAX_BYTES)
         with zipfile.ZipFile(place) as archive:
             names = archive.namelist()
     except zipfile.BadZipFile:

@@ -43,6 +43,7 @@ from logctl.admin.remote.node_files import (
     unit_text,
 )
 from logctl.errors import OperationFailed, StalePlan, UsageError
+from logctl.files.sizes import SETTINGS_MAX_BYTES
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
@@ -80,7 +81,8 @@ class InstallRequest(NamedTuple):
         hosts = hosts_of(context)
         chosen = tuple(hosts[name] for name in select(hosts, self.nodes))
         self._refuse_incomplete(chosen, context.name, context.cluster_id)
-        given = parse_settings(read_text(self.config, "--config"), self.config) if self.config else ()
+        text = read_text(self.config, "--config", max_bytes=SETTINGS_MAX_BYTES) if self.config else ""
+        given = parse_settings(text, self.config or "")
         settings = {pair.name: pair.value for pair in given}
         texts = {host.name: settings_text(host, tuple(hosts.values()), settings) for host in chosen}
         if both := sorted(settings.keys() & self.unset):

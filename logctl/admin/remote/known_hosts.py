@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl.errors import AccessDenied, OperationFailed, UsageError
+from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_file
 
 _SSH_PORT: Final = 22
 _FOR_ALL: Final = Path("/etc/ssh/ssh_known_hosts")
@@ -125,7 +126,7 @@ def _name(host: str, port: int) -> str:
 
 def _entries(path: Path, name: str) -> Iterator[KnownHostKey]:
     try:
-        lines = path.read_bytes().decode("utf-8", "replace").splitlines()
+        lines = read_file(path, DOCUMENT_MAX_BYTES).decode("utf-8", "replace").splitlines()
     except FileNotFoundError:
         return
     except OSError as error:

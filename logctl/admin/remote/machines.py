@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Generator, Mapping, Sequence
-from pathlib import Path
 from typing import Any, Final
 
 from logctl.admin.changes.executor import Event, Outcomes, Progressed
@@ -18,6 +17,7 @@ from logctl.admin.remote.file_edits import edit_settings, edit_unit
 from logctl.admin.remote.node_files import FILES, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
 from logctl.errors import LogctlError, OperationFailed, StalePlan
+from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 _SETUP_TIMEOUT_S: Final = 300.0
 
@@ -161,7 +161,7 @@ def install(
     cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action that brings a node to a machine; it does again what an interrupted run has done."""
-    name, data = str(arguments["node"]), Path(arguments["source"]).read_bytes()
+    name, data = str(arguments["node"]), read_file(arguments["source"], ARTIFACT_MAX_BYTES)
     if digest_of(data) != arguments["digest"]:
         raise StalePlan(f"{arguments['source']} has changed since this was planned", "repeat the command")
     return {} if dry else _install(cluster, name, data, arguments, deadline)

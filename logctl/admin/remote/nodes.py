@@ -43,6 +43,7 @@ from logctl.admin.remote.events import (
 from logctl.admin.remote.kept import KeptOutput, Lines
 from logctl.admin.remote.known_hosts import HostKey, KnownHosts
 from logctl.errors import Cancelled, LogctlError, OperationFailed, UsageError
+from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 AT_ONCE: Final = 10
 CONNECT_TIMEOUT_S: Final = 10.0
@@ -433,6 +434,6 @@ def _absolute(path: str) -> str:
 
 def _content(source: Path) -> bytes:
     try:
-        return source.read_bytes()
+        return read_file(source, ARTIFACT_MAX_BYTES)
     except OSError as error:
         raise UsageError(f"{source} cannot be read: {(error.strerror or str(error)).lower()}") from None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
@@ -61,5 +62,7 @@ def text_of(path: str) -> str:
 
     try:
         return read_text(path)
-    except UsageError:
+    except UsageError as error:
+        if os.path.exists(path):
+            raise ScriptFailure(f"Unable to read file {path}: {sentence(error)}", "java.io.IOException") from None
         raise ScriptFailure(f"Unable to read file {path}", "java.io.IOException") from None

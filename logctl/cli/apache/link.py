@@ -70,7 +70,7 @@ def link_command(
 
 def _refuse_others(path: Path) -> None:
     """Raises Declined for a file that this command has not written."""
-    if path.is_symlink() or (path.exists() and _MARK.encode() not in path.read_bytes()[:200]):
+    if path.is_symlink() or (path.exists() and not _is_marked(path)):
         raise Declined(f"{path} exists already, and logctl has not written it", "name another directory")
 
 
@@ -88,3 +88,8 @@ def _command() -> str:
     if own.name == "logctl" and os.access(own, os.X_OK):
         return shlex.quote(str(own))
     return f"{shlex.quote(sys.executable)} -m logctl"
+
+
+def _is_marked(path: Path) -> bool:
+    with path.open("rb") as file:
+        return _MARK.encode() in file.read(200)

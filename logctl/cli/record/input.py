@@ -18,6 +18,7 @@ from typing import Final
 from logctl.cli.shell.output import warn
 from logctl.errors import UsageError
 from logctl.files.lines import Documents, Payloads
+from logctl.files.sizes import ARTIFACT_MAX_BYTES, check_size
 
 _CHUNK_BYTES: Final = 1 << 20
 LINE_LIMIT_BYTES: Final = 64 << 20
@@ -136,6 +137,10 @@ def check(names: Iterable[str]) -> None:
 
 
 def whole(descriptor: int, interrupts: Interrupts) -> bytes:
-    """All of the input; nothing when Ctrl-C came first."""
-    read = b"".join(chunk for chunk in chunks(descriptor, interrupts) if chunk)
-    return b"" if interrupts.pending else read
+    """All of the input; nothing when Ctrl-C came first. Raises UsageError for more than any record's size."""
+    check_size(os.fstat(descriptor).st_size, "the input of --raw", ARTIFACT_MAX_BYTES)
+    read = bytearray()
+    for chunk in filter(None, chunks(descriptor, interrupts)):
+        read += chunk
+        check_size(len(read), "the input of --raw", ARTIFACT_MAX_BYTES)
+    return b"" if interrupts.pending else bytes(read)

@@ -19,6 +19,7 @@ from logctl.cli.shell.output import Format
 from logctl.cli.shell.plan_commands import refuse_other_plan
 from logctl.cli.shell.progress import Account
 from logctl.errors import LogctlError, UsageError
+from logctl.files.sizes import ARTIFACT_MAX_BYTES
 
 
 class ChangeFlags(NamedTuple):
@@ -48,7 +49,7 @@ def carry_out_file(session: Session, path: str, flags: ChangeFlags) -> int:
     from logctl.admin.changes.plan_files import read_plan
     from logctl.files.text import read_text, source_name
 
-    plan = read_plan(read_text(path, "--plan"), source_name(path))
+    plan = read_plan(read_text(path, "--plan", max_bytes=ARTIFACT_MAX_BYTES), source_name(path))
     refuse_other_plan(plan, flags.command, path)
     run = take_up(session, plan, path, Origin(flags.command))
     if not run.plan.steps and plan.steps:

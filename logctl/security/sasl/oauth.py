@@ -18,6 +18,7 @@ from typing import Any, Final
 from urllib.parse import urlencode
 
 from logctl.errors import AccessDenied, Unreachable, UsageError
+from logctl.files.sizes import SETTINGS_MAX_BYTES
 from logctl.files.text import read_text, reason
 from logctl.security.http_json import HttpRefusal, basic_authorization, provider_location
 from logctl.security.sasl.client import SingleMessage
@@ -105,7 +106,7 @@ def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, ca_file:
 
 def _from_file(path: str) -> str:
     """Only a JWT: the content of any other file would be sent to the broker."""
-    token = read_text(path, ENDPOINT).strip()
+    token = read_text(path, ENDPOINT, max_bytes=SETTINGS_MAX_BYTES).strip()
     if not _unverified_claims(token):
         raise UsageError(f"{ENDPOINT}: {path} holds no JWT")
     return token

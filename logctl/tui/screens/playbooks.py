@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.playbooks.listings import PLAYBOOKS
+from logctl.files.text import read_text
 from logctl.tui.actions import ONE, Action, Dashboard
 from logctl.tui.collect import Item, PolledSource, ReadItems
 from logctl.tui.columns import TableColumn, all_listed
@@ -38,7 +39,7 @@ def _run(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 
 def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    dashboard.show(items[0]["name"], Path(items[0]["path"]).read_text(encoding="utf-8").splitlines())
+    dashboard.show(items[0]["name"], read_text(items[0]["path"]).splitlines())
 
 
 class PlaybooksView(ResourceView):

@@ -47,7 +47,7 @@ def test_a_user_comes_changes_and_goes(
     settles(lambda: seen_by(reference, name), {"SCRAM-SHA-256": 5000, "SCRAM-SHA-512": 5000})
     logctl("user", "delete", name, "--mechanism", "SCRAM-SHA-256", code=5)
     logctl("user", "delete", name, "--mechanism", "SCRAM-SHA-256", "-y")
-    settles(lambda: seen_by(reference, name), {"SCRAM-SHA-512": 4096})
+    settles(lambda: seen_by(reference, name), {"SCRAM-SHA-512": 5000})
     logctl("user", "delete", name, "-y")
     settles(lambda: seen_by(reference, name), {})
     logctl("user", "delete", name, "-y", code=1)
