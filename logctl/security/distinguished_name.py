@@ -3,6 +3,9 @@
 The last part comes first: `CN=ann,OU=data,O=Example,C=SE`. Types without a name in RFC 2253, such as e-mail addresses,
 are written as their number with the value in hexadecimal, as Java does, so that rules and ACLs mean the same principals
 on both. Only the DER structure down to the subject is read here; whether the certificate is valid was decided by TLS.
+
+Why not `cryptography.x509`: it refuses subjects that OpenSSL and Java accept and older authorities issue, such as a
+PrintableString with an underscore or a T61String in Latin-1. The clients of these authorities would be locked out.
 """
 
 from __future__ import annotations

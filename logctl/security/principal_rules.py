@@ -12,12 +12,13 @@ import re
 from typing import Final, NamedTuple
 
 from logctl.errors import UsageError
+from logctl.files.java_patterns import compile_java
 
 SETTING: Final = "ssl.principal.mapping.rules"
 _RULE: Final = re.compile(
     r"\s*(?:(?P<default>DEFAULT)|RULE:(?P<pattern>(?:\\.|[^\\/])*)/(?P<name>(?:\\.|[^\\/])*)/(?P<case>[LU]?))?\s*(?:,|$)"
 )
-_REFERENCE: Final = re.compile(r"\\(.)|\$(\d)")
+_REFERENCE: Final = re.compile(r"\\(.)|\$(\d+)|\$\{(\w+)\}")
 
 
 class _Rule(NamedTuple):
@@ -56,27 +57,37 @@ def _parsed(text: str) -> list[_Rule]:
         if found["default"]:
             rules.append(_Rule(None))
         elif found["pattern"] is not None:
-            rules.append(_Rule(compiled(found["pattern"], SETTING), found["name"], found["case"]))
+            pattern = compiled(found["pattern"], SETTING)
+            for _, _, name in _REFERENCE.findall(found["name"]):
+                if name and name not in pattern.groupindex:
+                    raise UsageError(f"{SETTING}: the pattern {found['pattern']!r} has no group named {name}")
+            rules.append(_Rule(pattern, found["name"], found["case"]))
     return rules or [_Rule(None)]
 
 
 def compiled(pattern: str, setting: str) -> re.Pattern[str]:
     """Raises UsageError."""
     try:
-        return re.compile(pattern)
+        return compile_java(pattern)
     except re.error as error:
-        raise UsageError(f"{setting}: the pattern {pattern!r} cannot be read: {error}") from None
+        raise UsageError(f"{setting}: the pattern {pattern!r} cannot be read: {error.msg}") from None
 
 
 def expanded(replacement: str, found: re.Match[str]) -> str:
-    """A replacement as Java writes it, with $1 for a group."""
-    return _REFERENCE.sub(lambda part: part[1] or _group(found, int(part[2])), replacement)
+    """A replacement as Java writes it, with $1 or ${name} for a group."""
+    return _REFERENCE.sub(lambda part: part[1] or _group(found, part), replacement)
 
 
 def in_case(name: str, case: str) -> str:
     return name.lower() if case == "L" else name.upper() if case == "U" else name
 
 
-def _group(found: re.Match[str], number: int) -> str:
-    """A reference to a group that the pattern does not have stands for itself."""
-    return found[number] or "" if number <= found.re.groups else f"${number}"
+def _group(found: re.Match[str], reference: re.Match[str]) -> str:
+    """As many digits count as name a group. A reference to a group that the pattern does not have stands for itself."""
+    digits, name = reference[2] or "", reference[3]
+    if name in found.re.groupindex:
+        return found[name] or ""
+    for length in range(len(digits), 0, -1):
+        if int(digits[:length]) <= found.re.groups:
+            return (found[int(digits[:length])] or "") + digits[length:]
+    return reference[0]

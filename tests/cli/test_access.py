@@ -44,6 +44,25 @@ def test_a_new_user_gets_the_mechanism_that_the_cluster_has_enabled(tmp_path: Pa
         assert "SCRAM-SHA-256 is not in sasl.enabled.mechanisms" in done.out + done.err
 
 
+@pytest.mark.parametrize("credentials", ["", "sasl.username=job\nsasl.password=${file:FOLDER/mounted:password}"])
+def test_a_script_logs_in_with_a_jaas_file_or_a_provider(node: ScramNode, tmp_path: Path, credentials: str) -> None:
+    node.logctl("user", "create", "job", *PASSWORD, P="a};b")
+    files = {
+        "mounted": "password=a};b",
+        "client": f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={BOTH[1]}\n{credentials}",
+        "jaas": """/* broker */ KafkaServer { a.ScramLoginModule required username="node" password="x"; };
+            KafkaClient{a.ScramLoginModule required // the job's login
+                username=job password="a};b";}; /* end */""",
+    }
+    for name, text in files.items():
+        (tmp_path / name).write_text(text.replace("FOLDER", str(tmp_path)))
+        (tmp_path / name).chmod(0o644)
+    words = "--list", "--bootstrap-server", node.login_address, "--command-config", str(tmp_path / "client")
+    options = f"-Xmx1g -Djava.security.auth.login.config={tmp_path}/jaas"
+    done = node.logctl("apache", "kafka-topics", *words, KAFKA_OPTS=options)
+    assert done.code == 0, done.err
+
+
 def test_creating_a_super_user_warns(node: ScramNode) -> None:
     done = node.logctl("user", "create", "root", *PASSWORD, P="plum")
     assert "User:root is in super.users" in done.out + done.err

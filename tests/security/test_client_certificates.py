@@ -34,6 +34,12 @@ def test_special_characters_and_outer_spaces_are_escaped() -> None:
     assert subject(certificate([(NameOID.COMMON_NAME, ' a, "b"+c ')])) == r'CN=\ a\, \"b\"\+c\ '
 
 
+@pytest.mark.parametrize(("encoded", "name"), [(b"\x14\x05Ren\xe9e", "Renée"), (b"\x13\x05app_1", "app_1")])
+def test_strings_of_older_authorities_are_read(encoded: bytes, name: str) -> None:
+    made = certificate([(NameOID.COMMON_NAME, "abcde")])
+    assert subject(made.replace(b"\x0c\x05abcde", encoded)) == f"CN={name}"
+
+
 def test_a_part_with_two_attributes_keeps_their_order() -> None:
     made = certificate([(NameOID.USER_ID, "7"), (NameOID.COMMON_NAME, "ann")])
     assert sorted(subject(made).split("+")) == ["CN=ann", "UID=7"]
@@ -54,6 +60,8 @@ def test_an_attribute_without_a_short_name_is_hexadecimal_as_in_java() -> None:
         ("RULE:^CN=(.*?),OU=Other.*$/$1/, RULE:CN=([^,]*).*/$1/U , DEFAULT", "ANN"),
         ("RULE:^CN=(.*?)$/$1@$3/", "Ann,OU=Data,O=Example@$3"),
         ("RULE:CN=Bob/bob/", None),
+        (r"RULE:CN=(?<user>\p{Alnum}+),.*/${user}/L", "ann"),
+        ("RULE:^(?i)cn=([^,]*).*/$10/", "Ann0"),
         ("RULE:Ann/$0/", None),
     ],
 )
@@ -61,7 +69,7 @@ def test_the_first_rule_that_matches_the_whole_subject_names_the_user(rules: str
     assert PrincipalRules(rules).name_of("CN=Ann,OU=Data,O=Example") == name
 
 
-@pytest.mark.parametrize("rules", ["RULE:CN=(.*)", "DEFAULTS", "RULE:a/b/X", "RULE:(/a/"])
+@pytest.mark.parametrize("rules", ["RULE:CN=(.*)", "DEFAULTS", "RULE:a/b/X", "RULE:(/a/", "RULE:a/${b}/"])
 def test_a_rule_that_cannot_be_read_is_refused(rules: str) -> None:
     with pytest.raises(UsageError, match=r"ssl\.principal\.mapping\.rules"):
         PrincipalRules(rules)

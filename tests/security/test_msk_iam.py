@@ -73,3 +73,12 @@ def test_the_metadata_service_is_not_asked_by_default(metadata_requests, tmp_pat
 
 def test_the_role_of_the_instance_is_used_where_the_properties_say_so():
     assert message(BROKER, "aws.instance.metadata=true")["x-amz-security-token"] == ROLE["Token"]
+
+
+@pytest.mark.parametrize("variable", ["AWS_REGION", "AWS_DEFAULT_REGION"])
+def test_the_region_is_taken_from_either_variable(monkeypatch, variable):
+    monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "ACCESS_KEY")
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "SECRET_KEY")
+    monkeypatch.setenv(variable, "eu-north-1")
+    assert "/eu-north-1/" in message("localhost")["x-amz-credential"]

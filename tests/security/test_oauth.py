@@ -58,6 +58,8 @@ def test_a_session_ends_with_its_token(provider, keys):
         ({"nbf": 4_000_000_000}, "not valid yet"),
         ({"iss": "https://other.example"}, "another issuer"),
         ({"aud": f"{AUDIENCE}-staging"}, "another audience"),
+        ({"iss": [ISSUER]}, "another issuer"),
+        ({"aud": None}, "another audience"),
         ({"sub": ""}, "no name"),
         ({"sub": "ann\nbob"}, "no name"),
     ],
@@ -65,6 +67,12 @@ def test_a_session_ends_with_its_token(provider, keys):
 def test_a_token_with_a_wrong_claim_is_refused(provider, keys, claims, reason):
     with pytest.raises(LoginFailed, match=reason):
         log_in(keys, provider.token("ann", **claims))
+
+
+def test_a_token_with_a_certificate_chain_in_its_header_is_accepted(provider, keys):
+    header = {"alg": "RS256", "kid": provider.key.kid, "x5c": ["MIID" * 400] * 3}
+    claims = {"sub": "ann", "iss": ISSUER, "aud": AUDIENCE, "exp": 4_000_000_000}
+    assert log_in(keys, jwt.encode(header, claims, provider.key)).user == "ann"
 
 
 def test_a_token_without_the_providers_signature_is_refused(provider, keys):

@@ -1,14 +1,18 @@
 """From client properties to the login of each SASL mechanism.
 
 Java's clients have credentials as options of `sasl.jaas.config`, librdkafka as properties of their own. Where both are
-given, the later one counts.
+given, the later one counts. Where neither is, the JAAS file that KAFKA_OPTS names does, as for Apache's scripts.
 """
 
 from __future__ import annotations
 
+import os
+import re
 from typing import TYPE_CHECKING, Final
 
 from logctl.errors import UsageError
+from logctl.files.sizes import SETTINGS_MAX_BYTES
+from logctl.files.text import read_text
 from logctl.security.sasl import jaas
 from logctl.security.sasl.client import Login, SaslLogin, check_mechanism
 from logctl.security.secret_sources import WAYS, Ask, expanded, is_reference, resolve
@@ -20,6 +24,11 @@ if TYPE_CHECKING:
 
 _JAAS: Final = "sasl.jaas.config"
 _TOKEN_COMMAND: Final = "logctl.oauth.token.command"
+_JAAS_FILE: Final = re.compile(r"(?<!\S)-Djava\.security\.auth\.login\.config==?(?:file:)?(\S+)")
+_CREDENTIALS: Final = (
+    "sasl.username", "sasl.kerberos.principal", "sasl.kerberos.keytab", "aws.profile", _TOKEN_COMMAND,
+    "sasl.oauthbearer.client.credentials.client.id",
+)  # fmt: skip
 _MODULES: Final = {
     "PlainLoginModule": ("PLAIN",),
     "ScramLoginModule": ("SCRAM-SHA-256", "SCRAM-SHA-512"),
@@ -44,7 +53,7 @@ class _LoginProperties:
         text = values[_JAAS].value if _JAAS in values else ""
         if is_reference(text):
             text = resolve(text, _JAAS, ask).reveal()
-        module, self.options = jaas.parse(text) if text else jaas.Jaas("", {})
+        module, self.options = jaas.parse(text) if text else _module_in_file(values)
         is_kerberos = module == "Krb5LoginModule" or "sasl.kerberos.service.name" in values
         self.mechanism = check_mechanism(values.text("sasl.mechanism") or ("GSSAPI" if is_kerberos else None))
         if module and self.mechanism not in _MODULES.get(module, ()):
@@ -61,7 +70,19 @@ class _LoginProperties:
         return self.values.secret(name, self.ask)
 
     def _is_in_module(self, name: str, option: str) -> bool:
-        return option in self.options and self.values.latest(name, _JAAS) == _JAAS
+        return option in self.options and self.values.latest(name, _JAAS) != name
+
+
+def _module_in_file(values: MergedProperties) -> jaas.Jaas:
+    """The login module for the mechanism in the section KafkaClient; an empty module where there is none."""
+    paths = _JAAS_FILE.findall(os.environ.get("KAFKA_OPTS", ""))
+    if paths and not values.latest(*_CREDENTIALS):
+        mechanism = (values.text("sasl.mechanism") or "GSSAPI").upper()
+        text = read_text(paths[-1], "KAFKA_OPTS", max_bytes=SETTINGS_MAX_BYTES)
+        for found in jaas.parse_file(text, paths[-1], "KafkaClient"):
+            if mechanism in _MODULES.get(found.module, ()):
+                return found
+    return jaas.Jaas("", {})
 
 
 def _password(given: _LoginProperties) -> SaslLogin:

@@ -1,4 +1,4 @@
-"""`sasl.jaas.config`: one line of a JAAS file, as Java's clients take it.
+"""`sasl.jaas.config`: one login module, as Java's clients take it; and JAAS files, which have sections of these.
 
     org.apache.kafka.common.security.scram.ScramLoginModule required username="ann" password="...";
 
@@ -14,10 +14,11 @@ from typing import Final, NamedTuple
 from logctl.errors import UsageError
 
 SCRAM_MODULE: Final = "org.apache.kafka.common.security.scram.ScramLoginModule"
-_BETWEEN: Final = r"(?:\s|//[^\n]*|/\*.*?\*/)*"
-_TOKEN: Final = re.compile(
-    _BETWEEN + r"""(?:(?P<quote>["'])(?P<quoted>(?:\\.|(?!(?P=quote))[^\\])*)(?P=quote)|(?P<bare>[^\s"'=;]+|[=;]))""",
-    re.DOTALL,
+_BETWEEN: Final = r"(?:\s|//[^\n]*|/\*.*?\*/)*+"
+_QUOTED: Final = r"""(?P<quote>["'])(?P<quoted>(?:\\.|(?!(?P=quote))[^\\])*)(?P=quote)"""
+_TOKEN, _FILE_TOKEN = (
+    re.compile(rf"""{_BETWEEN}(?:{_QUOTED}|(?P<bare>[^\s"'{signs}]+|[{signs}]))""", re.DOTALL)
+    for signs in ("=;", "=;{}")
 )
 _LAST: Final = re.compile(_BETWEEN, re.DOTALL)
 _ESCAPE: Final = re.compile(r"\\([0-3]?[0-7]{1,2}|.)", re.DOTALL)
@@ -35,12 +36,31 @@ class Jaas(NamedTuple):
 
 def parse(text: str) -> Jaas:
     """Raises UsageError, which does not repeat the text: there is a password in it."""
-    tokens = _tokens(text)
+    return _module(_tokens(text, "sasl.jaas.config", _TOKEN), "sasl.jaas.config")
+
+
+def parse_file(text: str, source: str, section: str) -> list[Jaas]:
+    """The login modules in `section { ... };` of a JAAS file; none without that section. Raises UsageError."""
+    tokens = _tokens(text, source, _FILE_TOKEN)
+    starts = [at + 1 for at in range(1, len(tokens)) if tokens[at] == ("{", False) and tokens[at - 1][0] == section]
+    if not starts:
+        return []
+    modules, start = [], starts[0]
+    for at in range(start, len(tokens)):
+        if tokens[at] == (";", False):
+            modules.append(_module(tokens[start : at + 1], f"{section} in {source}"))
+            start = at + 1
+        elif tokens[at] == ("}", False) and at == start:
+            return modules
+    raise UsageError(f"{section} in {source} is not closed", "a section ends with };")
+
+
+def _module(tokens: list[tuple[str, bool]], source: str) -> Jaas:
     if len(tokens) < 3 or tokens[1][0].lower() not in _FLAGS or tokens[-1] != (";", False):
-        raise UsageError("sasl.jaas.config cannot be read", _FORM)
+        raise UsageError(f"{source} cannot be read", _FORM)
     rest = tokens[2:-1]
     if len(rest) % 3 or any(rest[at + 1] != ("=", False) for at in range(0, len(rest), 3)):
-        raise UsageError("sasl.jaas.config: its options are not all of the form name=value", _FORM)
+        raise UsageError(f"{source}: its options are not all of the form name=value", _FORM)
     options = {rest[at][0]: rest[at + 2][0] for at in range(0, len(rest), 3)}
     return Jaas(tokens[0][0].rpartition(".")[2], options)
 
@@ -50,14 +70,14 @@ def with_prefix(options: dict[str, str], prefix: str) -> dict[str, str]:
     return {name.removeprefix(prefix): value for name, value in options.items() if name.startswith(prefix)}
 
 
-def _tokens(text: str) -> list[tuple[str, bool]]:
+def _tokens(text: str, source: str, token: re.Pattern[str]) -> list[tuple[str, bool]]:
     """Words, '=' and ';' in order, each with whether it stood in quotes."""
     found: list[tuple[str, bool]] = []
     position = 0
     while not _LAST.fullmatch(text, position):
-        match = _TOKEN.match(text, position)
+        match = token.match(text, position)
         if match is None:
-            raise UsageError("sasl.jaas.config: a quotation mark is not closed", _FORM)
+            raise UsageError(f"{source}: a quotation mark is not closed", _FORM)
         quoted = match["quote"] is not None
         found.append((_unescaped(match["quoted"]) if quoted else match["bare"], quoted))
         position = match.end()

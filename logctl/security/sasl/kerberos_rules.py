@@ -57,8 +57,9 @@ def _applied(rule: re.Match[str], parts: list[str]) -> str | None:
     if int(rule["count"]) != len(parts) - 1:
         return None
     name = _COMPONENT.sub(lambda number: parts[int(number[1])], rule["format"])
-    if rule["pattern"] is not None and not re.fullmatch(rule["pattern"], name):
+    if rule["pattern"] is not None and not compiled(rule["pattern"], _SETTING).fullmatch(name):
         return None
     if rule["old"] is not None:
-        name = re.sub(rule["old"], lambda found: expanded(rule["new"], found), name, count=0 if rule["every"] else 1)
+        old = compiled(rule["old"], _SETTING)
+        name = old.sub(lambda found: expanded(rule["new"], found), name, count=0 if rule["every"] else 1)
     return in_case(name, rule["case"])

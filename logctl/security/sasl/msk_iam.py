@@ -6,6 +6,7 @@ botocore finds the credentials as the AWS command line does, and signs.
 from __future__ import annotations
 
 import json
+import os
 import re
 from typing import Any, Final
 from urllib.parse import parse_qsl, urlsplit
@@ -67,7 +68,8 @@ class MskIamLogin:
 
     def _region_of(self, host: str) -> str:
         in_host = _REGION_IN_HOST.search(host)
-        region = self._region or (in_host[1] if in_host else self._session.get_config_variable("region"))
+        region = self._region or (in_host[1] if in_host else os.environ.get("AWS_REGION"))
+        region = region or self._session.get_config_variable("region")  # AWS_DEFAULT_REGION, or the profile
         if not region:
             raise UsageError(f"the AWS region of {host} is not known", "set aws.region")
         return str(region)

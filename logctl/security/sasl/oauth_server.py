@@ -9,7 +9,7 @@ import re
 from typing import Any, Final, NamedTuple
 
 from joserfc import jwk, jws, jwt
-from joserfc.errors import JoseError
+from joserfc.errors import ClaimError, JoseError
 
 from logctl.security.sasl.jwks import ProviderKeys
 from logctl.security.sasl.login_session import Authenticated, LoginFailed
@@ -19,6 +19,9 @@ _SIGNATURES: Final = jws.JWSRegistry(
     algorithms=[f"{family}{bits}" for family in ("RS", "PS", "ES") for bits in (256, 384, 512)],
     strict_check_header=False,  # providers add headers of their own
 )
+_SIGNATURES.max_header_length = 64 << 10  # the default of 512 has no room for a certificate chain (x5c)
+_SIGNATURES.max_signature_length = 4 << 10  # RSA with 16,384 bits
+_WRONG_CLAIM: Final = {"iss": "is of another issuer", "aud": "is for another audience", "nbf": "is not valid yet"}
 _LATEST_S: Final = 1 << 40
 
 
@@ -37,17 +40,23 @@ class JwtValidator(NamedTuple):
             claims = dict(jwt.decode(token, self._key_of, registry=_SIGNATURES).claims)
         except (JoseError, AttributeError, LookupError, RecursionError, TypeError, ValueError):
             raise LoginFailed("the token is no JWT with a valid signature") from None
-        if self.issuer and claims.get("iss") != self.issuer:
-            raise LoginFailed("the token is of another issuer")
-        audiences = claims["aud"] if isinstance(claims.get("aud"), list) else [claims.get("aud")]
-        if self.audiences and not any(audience in audiences for audience in self.audiences):
-            raise LoginFailed("the token is for another audience")
-        if "nbf" in claims and _time_ms(claims, "nbf") > now_ms + self.clock_skew_s * 1000:
-            raise LoginFailed("the token is not valid yet")
+        self._check_claims(claims, now_ms)
         user = claims.get(self.subject_claim)
         if not isinstance(user, str) or not user.strip() or not user.isprintable():
             raise LoginFailed(f"the token has no name in the claim {self.subject_claim}")
         return Authenticated(user, _time_ms(claims, "exp") + self.clock_skew_s * 1000)
+
+    def _check_claims(self, claims: dict[str, Any], now_ms: int) -> None:
+        required: dict[str, jwt.ClaimsOption] = {}
+        if self.issuer:
+            required["iss"] = {"essential": True, "value": self.issuer}
+        if self.audiences:
+            required["aud"] = {"essential": True, "values": self.audiences}
+        registry = jwt.JWTClaimsRegistry(now_ms // 1000, self.clock_skew_s, **required)
+        try:
+            registry.validate({name: claims[name] for name in (*required, "nbf") if name in claims})
+        except ClaimError as error:
+            raise LoginFailed(f"the token {_WRONG_CLAIM.get(error.claim, 'has no issuer and no audience')}") from None
 
     def _key_of(self, token: Any) -> jwk.Key:
         key = self.keys.find(token.headers().get("kid"))
