@@ -24,7 +24,7 @@ the reason, so that every resource of the plan is accounted for.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from importlib import import_module
 from typing import Any, Final, NamedTuple, Protocol
 
@@ -47,6 +47,15 @@ from logctl.errors import (
 
 Outcomes = Mapping[Resource, LogctlError | None]
 """What became of each resource of a step: None where it was done."""
+
+
+class ExplainedOutcomes(dict[Resource, LogctlError | None]):
+    """Outcomes with `sentences` for resources whose state does not show the step's effect."""
+
+    def __init__(self, done: Iterable[Resource] = ()) -> None:
+        super().__init__(dict.fromkeys(done))
+        self.sentences: dict[Resource, str] = {}
+
 
 class HandedOver(Exception):
     """Thrown into the events of a run whose rest the cluster does by itself: nothing waits for it any more."""
@@ -109,10 +118,11 @@ class Waiting(NamedTuple):
 
 
 class Verified(NamedTuple):
-    """The resource was seen in the state that was wanted; `seen` is that state."""
+    """The resource was seen in the state that was wanted; `seen` is that state. `sentence`: of its action."""
 
     change: Change
     seen: State
+    sentence: str = ""
 
 
 class Unjournalled(NamedTuple):
@@ -287,6 +297,7 @@ class _Run:
         self._recorder = recorder
         self._accepted: set[Resource] = set()
         self._failed: dict[Resource, LogctlError] = {}
+        self._sentences: dict[Resource, str] = {}
         self._doubtful: set[Resource] = set()
         self._doubt: DeadlineExceeded | None = None
         self._halt: LogctlError | None = None
@@ -413,6 +424,8 @@ class _Run:
             if isinstance(refused, Unreachable):
                 self._halt = refused
         self._write(self._recorder.outcome, number, outcomes)
+        if isinstance(outcomes, ExplainedOutcomes):
+            self._sentences.update(outcomes.sentences)
         for resource, error in outcomes.items():
             if error is None:
                 self._accepted.add(resource)
@@ -442,7 +455,7 @@ class _Run:
             now = self._look(expected)
             found = [(change, state_of(now, change.resource)) for change in expected]
             there = [
-                Verified(change, seen)
+                Verified(change, seen, self._sentences.get(change.resource, ""))
                 for change, seen in found
                 if change.resource.name not in now.failures and agrees(seen, change.after, now.types)
             ]

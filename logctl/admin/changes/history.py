@@ -54,6 +54,8 @@ class JournalledPlan:
         self.document: Mapping[str, Any] = planned["plan"]
         self.steps: dict[int, StepRecord] = {}
         self.verified: dict[Resource, State] = {}
+        self.restored: set[str] = set()
+        """Topics whose temporary settings were taken back."""
         self.resumed_by: list[str] = []
         self.outcome: str | None = None
         self.error = ""
@@ -120,6 +122,7 @@ class JournalledPlan:
     def _on_begun(self, entry: Mapping[str, Any]) -> None:
         number = int(entry["step"])
         self.steps[number] = StepRecord("begun")
+        self.restored.clear()
         for later in [one for one in self.steps if one > number] if self.resumed_by else ():
             if self.document["steps"][later]["action"] == RESTORE_THROTTLES:
                 del self.steps[later]
@@ -135,6 +138,9 @@ class JournalledPlan:
     def _on_verified(self, entry: Mapping[str, Any]) -> None:
         for one in entry["resources"]:
             self.verified[Resource(one["kind"], one["name"])] = one["seen"]
+
+    def _on_restored(self, entry: Mapping[str, Any]) -> None:
+        self.restored.add(entry["topic"])
 
     def _on_ended(self, entry: Mapping[str, Any]) -> None:
         self.outcome = str(entry["outcome"])

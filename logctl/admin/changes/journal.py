@@ -10,6 +10,7 @@ work goes on, so that a reader knows what may have been sent to the cluster:
     begun      a step is about to be sent (kill -9 from here on: whether it was done is unknown)
     outcome    what the cluster answered for each resource of the step; `lost`: no answer came
     verified   resources that were seen as wanted, with what was seen
+    restored   a topic no longer has the temporary settings that the plan gave it
     ended      how it ended; resumed: a later run takes it up again
 
 A line that a crash has cut short is ended by the next append, and reported when the journal is read. A plan without an

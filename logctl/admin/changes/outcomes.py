@@ -16,6 +16,8 @@ _FEW: Final = 6
 
 def outcome(event: Verified) -> str:
     """The sentence of a change that was seen in the cluster."""
+    if event.sentence:
+        return event.sentence
     kind, name = event.change.resource
     seen = {**(event.change.after or {}), **(event.seen or {})}
     if event.change.after is None:

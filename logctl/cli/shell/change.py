@@ -18,6 +18,7 @@ from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.plan_commands import refuse_other_plan
 from logctl.cli.shell.progress import Account
+from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.errors import LogctlError, UsageError
 from logctl.files.sizes import ARTIFACT_MAX_BYTES
 
@@ -71,6 +72,7 @@ def resume(session: Session, record: JournalledPlan, flags: ChangeFlags) -> int:
     return carry_out(run, flags)
 
 
+@termination_as_interrupt()
 def carry_out(run: ChangeRun, flags: ChangeFlags) -> int:
     """Carry out a plan, or what is left of it, as the flags say; returns the exit code."""
     for warning in run.plan.warnings:

@@ -27,6 +27,7 @@ from logctl.cli.shell import output
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Pulse
 from logctl.cli.shell.prompts import ask_unseen
+from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.errors import LogctlError
 
 Answer = TypeVar("Answer")
@@ -70,6 +71,7 @@ class PlaybookAccount:
 
         return asked
 
+    @termination_as_interrupt()
     def follow(self, events: Events) -> None:
         """Carry the run out to its end. However it ends, a hint shows how to go on."""
         try:

@@ -138,7 +138,7 @@ class Account:
                 {**event.change.resource._asdict(), "now": None if event.seen is None else dict(event.seen)}
                 for event in self.seen
             ],
-            "notes": list(self.plan.notes),
+            "notes": [*self.plan.notes, *(event.sentence for event in self.seen if event.sentence)],
             "warnings": list(self.plan.warnings),
             "complete": not self.failed,
             "errors": [

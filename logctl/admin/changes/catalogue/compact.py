@@ -25,8 +25,8 @@ def trigger(
     """Compact topics now, whatever their dirty ratio.
 
     Nodes of logctl have a request for that. On other clusters min.cleanable.dirty.ratio and segment.ms of the topics
-    are changed until their size settles, which the command waits for, and then put back. There the segment that is
-    being written is cleaned only if records come meanwhile.
+    are changed while the command waits for the log cleaner, and then restored. There the active segment is cleaned only
+    if records arrive meanwhile. --timeout is the longest time without progress.
     """
     from logctl.admin.topics.compaction import CompactNow
 
@@ -43,6 +43,6 @@ def restore(topics: Topics = ()) -> Unresolved:
 
     What they were is in the journal of this machine. Settings that were changed meanwhile stay as they are.
     """
-    from logctl.admin.topics.compaction import RestoreCleaning
+    from logctl.admin.topics.cleaner_settings import RestoreCleaning
 
     return RestoreCleaning(tuple(dict.fromkeys(topics)))

@@ -1,0 +1,271 @@
+"""Triggers compaction on clusters without a request for it, by changing topic settings for a while.
+
+Theory of operation
+-------------------
+Apache Kafka cleans a log soon when its `min.cleanable.dirty.ratio` is 0. It never cleans the active segment, so
+`segment.ms` is lowered too: a record that arrives meanwhile rolls the segment. One step sets both, waits for the
+cleaner, and restores the operator's values, also after a failure or an interruption.
+
+The journal has the operator's values before anything changes, and an entry `restored` once they are back. A trigger
+without that entry is *open*: its process was killed. `compact restore`, and the next trigger, take the operator's
+values from there. A setting that no longer has its temporary value was changed by an operator, and stays.
+
+Brokers report only the sizes of logs. Progress is a log that shrinks; a log that is written to shrinks again and again,
+so only its first time counts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
+from logctl.admin.changes.history import DONE, read_history
+from logctl.admin.changes.journal import Journal, entry_time
+from logctl.admin.changes.operation import Change, Plan, Step, Undo
+from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
+from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.positions import Place
+from logctl.admin.cluster.routing import Cluster
+from logctl.admin.configs.changes import change_settings
+from logctl.admin.configs.configs import Entity, describe_each, describe_settings
+from logctl.admin.listings.units import size_text
+from logctl.admin.topics.logdirs import leader_sizes
+from logctl.errors import Declined, LogctlError, OperationFailed
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+TEMPORARY: Final = {"min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
+BY_SETTINGS: Final = "compaction.hurry"
+_BACKOFF: Final = "log.cleaner.backoff.ms"
+_ROLL_S: Final = int(TEMPORARY["segment.ms"]) / 1000
+_POLL_S: Final = 0.5
+_RESTORE_TIMEOUT_S: Final = 30.0
+_WHY_NOT_SMALLER: Final = (
+    "it is clean already, or the records are younger than min.compaction.lag.ms, or they are in the active segment, "
+    "which this cluster cleans only if a record arrives during the trigger"
+)
+
+TopicSettings = Mapping[str, str | None]
+"""Settings of a topic itself by name; None where it inherits the value."""
+
+
+def compaction_of(topic: str) -> Resource:
+    return Resource("compaction", topic)
+
+
+# -- the journal -------------------------------------------------------------------------------------------------------
+
+
+class OpenTrigger(NamedTuple):
+    """The last trigger of a topic, which has not restored its settings. `pid`: of its process, while that runs."""
+
+    plan_id: str
+    before: TopicSettings
+    pid: int | None
+
+
+def open_triggers(cluster_id: str | None) -> dict[str, OpenTrigger]:
+    """By topic, from the journal of this machine."""
+    found: dict[str, OpenTrigger] = {}
+    for record in read_history(Journal()).records:
+        for number, step in enumerate(record.document.get("steps", ())):
+            if record.cluster_id != cluster_id or step.get("action") != BY_SETTINGS or number not in record.steps:
+                continue
+            for topic, recorded in step["arguments"]["before"].items():
+                # Journals of earlier releases have no `restored`, and may hold temporary values as the operator's.
+                before = operator_settings(recorded, found.pop(topic, None))
+                if topic not in record.restored and (record.step(number).state != DONE or before != recorded):
+                    found[topic] = OpenTrigger(record.plan_id, before, record.pid if record.running else None)
+    return found
+
+
+def operator_settings(now: TopicSettings, trigger: OpenTrigger | None) -> dict[str, str | None]:
+    """The settings that a trigger changes, without the temporary values of an open one."""
+    return {
+        name: trigger.before.get(name) if trigger and now.get(name) == temporary else now.get(name)
+        for name, temporary in TEMPORARY.items()
+    }
+
+
+def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -> None:
+    """Raises Declined while another process triggers one of the topics."""
+    for topic in topics:
+        if topic in triggers and triggers[topic].pid is not None:
+            hint = "wait for its end: it restores the settings itself"
+            raise Declined(f"process {triggers[topic].pid} is triggering the compaction of topic {topic}", hint)
+
+
+# -- triggering --------------------------------------------------------------------------------------------------------
+
+
+def trigger_by_settings(
+    cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
+) -> Outcomes | Generator[Event, None, Outcomes]:
+    """The action that sets the temporary values, waits for the cleaner, and restores the settings."""
+    before: dict[str, TopicSettings] = arguments["before"]
+    if dry:
+        checked = change_settings(cluster, _edits(dict.fromkeys(before, TEMPORARY)), deadline, True)
+        return {compaction_of(entity.name): error for entity, error in checked.items()}
+    return _trigger(cluster, [(str(topic), int(number)) for topic, number in arguments["places"]], before, deadline)
+
+
+def _edits(settings: Mapping[str, TopicSettings]) -> dict[str, Any]:
+    return {"each": [{**Entity("topic", topic)._asdict(), "changes": dict(new)} for topic, new in settings.items()]}
+
+
+def _trigger(
+    cluster: Cluster, partitions: Sequence[Place], before: Mapping[str, TopicSettings], deadline: Deadline
+) -> Generator[Event, None, Outcomes]:
+    cluster.refresh(deadline, list(before))
+    backoff_s = _backoff_s(cluster, deadline)
+    sizes = LogSizes(leader_sizes(cluster, partitions, deadline))
+    try:
+        changed = change_settings(cluster, _edits(dict.fromkeys(before, TEMPORARY)), deadline, False)
+        if not all(changed.values()):
+            yield from _wait_for_cleaner(cluster, partitions, sizes, backoff_s, deadline)
+    finally:
+        restored = _restore(cluster, before, Deadline(_RESTORE_TIMEOUT_S))
+    deadline.renew()
+    outcomes = ExplainedOutcomes()
+    for (_, topic), refused in changed.items():
+        error = refused or restored.get(topic)
+        if error is None and not sizes.has_shrunk(topic) and deadline.timeout_s <= backoff_s:
+            hint = f"the cleaner looks for work every {backoff_s:g} s ({_BACKOFF}): allow more with --timeout"
+            error = OperationFailed(f"topic {topic} did not shrink {deadline.limit}; its settings are as before", hint)
+        outcomes[compaction_of(topic)] = error
+        outcomes.sentences[compaction_of(topic)] = sizes.sentence(topic, _WHY_NOT_SMALLER)
+    return outcomes
+
+
+def _backoff_s(cluster: Cluster, deadline: Deadline) -> float:
+    """How long the cleaner rests when nothing is due."""
+    broker = Entity("broker", str(min(cluster.brokers)))
+    found = {config.name: config.value for config in describe_settings(cluster, broker, deadline, (_BACKOFF,))}
+    return int(found.get(_BACKOFF) or 15_000) / 1000
+
+
+class LogSizes:
+    """The sizes of partitions at their leaders during a compaction, in bytes."""
+
+    def __init__(self, first: Mapping[Place, int]) -> None:
+        self.first = first
+        self.last = dict(first)
+        self.grown: set[Place] = set()
+        self.shrunk: set[Place] = set()
+
+    def update(self, sizes: Mapping[Place, int]) -> bool:
+        """Take new sizes; returns whether they show progress of the cleaner."""
+        smaller = {partition for partition, size in sizes.items() if size < self.last.get(partition, size)}
+        progress = smaller - (self.shrunk & self.grown)
+        self.grown |= {partition for partition, size in sizes.items() if size > self.last.get(partition, size)}
+        self.shrunk |= smaller
+        self.last.update(sizes)
+        return bool(progress)
+
+    def has_shrunk(self, topic: str) -> bool:
+        return any(name == topic for name, _ in self.shrunk)
+
+    def sentence(self, topic: str, why_not_smaller: str) -> str:
+        """The result of a trigger for the operator."""
+        measured = [partition for partition in self.first if partition[0] == topic]
+        first, last = (size_text(sum(sizes[partition] for partition in measured)) for sizes in (self.first, self.last))
+        effect = f"{first} before, {last} now" if measured else "its brokers do not report its size"
+        if measured and not self.has_shrunk(topic):
+            effect = f"it did not shrink ({effect}): {why_not_smaller}"
+        return f"triggered the compaction of topic {topic}; its settings are as before; {effect}"
+
+
+def _wait_for_cleaner(
+    cluster: Cluster, partitions: Sequence[Place], sizes: LogSizes, backoff_s: float, deadline: Deadline
+) -> Iterator[Event]:
+    """Wait until two rounds of the cleaner, or the timeout, have passed without progress."""
+    rounds_s = 2 * backoff_s + 1
+    quiet, rolled = Deadline(rounds_s), Deadline(_ROLL_S + rounds_s)
+    total_bytes = sum(sizes.first.values())
+    deadline.renew()
+    yield Progressed("partition", 0, len(partitions), 0, total_bytes)
+    while not deadline.expired and not (quiet.expired and (rolled.expired or not sizes.grown)):
+        deadline.pause(_POLL_S)
+        if sizes.update(leader_sizes(cluster, partitions, Deadline(deadline.timeout_s, whole=deadline))):
+            quiet.renew()
+            deadline.renew()
+            removed_bytes = max(0, total_bytes - sum(sizes.last.values()))
+            yield Progressed("partition", len(sizes.shrunk), len(partitions), removed_bytes, total_bytes)
+
+
+# -- restoring ---------------------------------------------------------------------------------------------------------
+
+
+def _restore(
+    cluster: Cluster, before: Mapping[str, TopicSettings], deadline: Deadline
+) -> dict[str, LogctlError | None]:
+    """Give the topics the operator's values, and close their triggers in the journal. Returns outcomes by topic."""
+    found = describe_each(cluster, [Entity("topic", name) for name in before], deadline, TEMPORARY)
+    outcomes: dict[str, LogctlError | None] = {entity.name: error for entity, error in found.missing.items()}
+    wanted: dict[str, TopicSettings] = {}
+    for (_, topic), configs in found.answers.items():
+        now = {config.name: config.value for config in configs if config.is_set}
+        # A value that looks restored is sent too: the broker may not show the temporary one yet.
+        others = [name for name, old in before[topic].items() if now.get(name) not in (old, TEMPORARY[name])]
+        wanted[topic] = {**before[topic], **{name: now.get(name) for name in others}}
+        if others:
+            sentence = f"{' and '.join(others)} of topic {topic} changed during the trigger, and the new value stays"
+            outcomes[topic] = OperationFailed(sentence, f"see `logctl topic describe {topic}`")
+    changed = change_settings(cluster, _edits(wanted), deadline, False) if wanted else {}
+    triggers = open_triggers(cluster.cluster_id)
+    for (_, topic), error in changed.items():
+        outcomes[topic] = error or outcomes.get(topic)
+        if error is None and topic in triggers:
+            Journal().append({"id": triggers[topic].plan_id, "at": entry_time(), "event": "restored", "topic": topic})
+    return outcomes
+
+
+def restore(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    """The action of `compact restore`."""
+    outcomes = {} if dry else _restore(cluster, arguments["before"], deadline)
+    return {Resource("topic", topic): error for topic, error in outcomes.items()}
+
+
+class RestoreCleaning(NamedTuple):
+    """Restore the settings that a killed trigger has left on these topics, or on all."""
+
+    topics: tuple[str, ...] = ()
+
+    def check(self) -> None: ...
+
+    def resolve(self, session: Session) -> CloseTriggers:
+        """Raises Declined for a named topic whose trigger still runs."""
+        triggers = open_triggers(session.cluster.refresh(session.deadline).cluster_id)
+        refuse_running(triggers, self.topics)
+        chosen = [topic for topic in self.topics or triggers if topic in triggers and triggers[topic].pid is None]
+        return CloseTriggers({topic: triggers[topic] for topic in chosen})
+
+
+class CloseTriggers(NamedTuple):
+    triggers: Mapping[str, OpenTrigger]
+
+    def check(self) -> None: ...
+
+    def wants(self) -> Wants:
+        return Wants(tuple(self.triggers), configs=True)
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        for failure in snapshot.failures.values():
+            raise failure
+        changes, steps, warnings = [], [], []
+        for topic in sorted(self.triggers.keys() & snapshot.topics.keys()):
+            trigger, resource = self.triggers[topic], Resource("topic", topic)
+            now = {name: (snapshot.topics[topic].configs or {}).get(name) for name in TEMPORARY}
+            wanted = operator_settings(now, trigger)
+            changes.append(Change(resource, {"configs": now}, {"configs": wanted}))
+            undo = Undo("config.change", f"set the trigger's values on topic {topic} again", _edits({topic: now}))
+            sentence = f"restore the settings of topic {topic} from before trigger {trigger.plan_id}"
+            arguments = {"before": {topic: wanted}}
+            steps.append(Step("compaction.restore", sentence, arguments, about=(resource,), undo=undo))
+            kept = [name for name in TEMPORARY if wanted[name] != trigger.before.get(name)]
+            warnings += [f"{name} of topic {topic} was changed since the trigger, and stays" for name in kept]
+        notes = () if steps else ("no trigger has left its settings behind",)
+        title = "restore cleaning settings"
+        return Plan(title, tuple(changes), tuple(steps), notes, tuple(warnings), snapshot.cluster_id, self.wants())
