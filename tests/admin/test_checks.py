@@ -244,6 +244,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "no partition moves, but the rate of throttled replicas is limited for all brokers",
     ),
     (
+        "group-coordinators",
+        changed(coordinator_faults={"not loaded on broker 2": [0, 7]}),
+        "critical",
+        "topic __consumer_offsets",
+        "2 partitions not loaded on broker 2, whose groups have no coordinator: 0, 7",
+    ),
+    (
         "open-listeners",
         changed(open_listeners={1: (), 2: ("PLAINTEXT://:9092",)}),
         "info",

@@ -13,7 +13,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster, ClusterBroker, Metadata, refusal
+from logctl.admin.cluster.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, refusal
 from logctl.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
@@ -164,6 +164,7 @@ class Snapshot(NamedTuple):
     settings: Mapping[Entity, tuple[Config, ...]] = MappingProxyType({})
     states: Mapping[Resource, State] = MappingProxyType({})
     types: Types = MappingProxyType({})
+    uses_zookeeper: bool = False
 
     @property
     def complete(self) -> bool:
@@ -183,11 +184,17 @@ def observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
     names: tuple[str, ...] = ()
     if wants.near and wants.topics is not None and not {*topics, *failures}.issuperset(wants.topics):
         names = tuple(found.name for found in cluster.refresh(deadline, None).topics)
+        if cluster.uses_zookeeper:
+            from logctl.admin.topics.pending_deletion import pending_deletions
+
+            failures.update(pending_deletions(cluster, set(wants.topics) - {*topics, *failures}, deadline))
     there = [entity for entity in wants.settings if entity.kind != "topic" or entity.name in topics]
     settings = _settings_of(cluster, there, failures, deadline) if there else {}
     types.update({config.name: config.type for configs in settings.values() for config in configs})
     states = _look_at(cluster, wants.looks, failures, deadline)
-    return Snapshot(metadata.cluster_id, metadata.brokers, topics, failures, names, settings, states, types)
+    return Snapshot(
+        metadata.cluster_id, metadata.brokers, topics, failures, names, settings, states, types, cluster.uses_zookeeper
+    )
 
 
 def _settings_of(
@@ -232,7 +239,10 @@ def _look_at(
     for kind, names in by_kind.items():
         module, _, function = OBSERVERS[kind].partition(":")
         observer: Observer = getattr(import_module(module), function)
-        seen = observer(cluster, tuple(names), deadline)
+        try:
+            seen = observer(cluster, tuple(names), deadline)
+        except NeedsKRaft as error:
+            seen = ObservedStates({}, dict.fromkeys(names, error))
         states.update({Resource(kind, name): seen.states.get(name) for name in names if name not in seen.failures})
         failures.update(seen.failures)
     return states

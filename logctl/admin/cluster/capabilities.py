@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.cluster.client import Gathered
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.admin.cluster.routing import Cluster, NeedsKRaft, refusal
 from logctl.wire.api import API, BY_NAME, OWN_KEYS
 
 _PATIENCE_S: Final = 5.0
@@ -198,6 +198,9 @@ CAPABILITIES: Final[Mapping[str, Capability]] = _table()
 """Name of an API -> what it is for."""
 
 
+_OF_KRAFT: Final = ("DescribeQuorum", "AddRaftVoter", "RemoveRaftVoter", "UnregisterBroker", "UnregisterController")
+
+
 def lacking(api: str) -> NotOffered:
     """The refusal where a cluster does not offer `api`: one sentence with the Apache Kafka release that does."""
     key = BY_NAME[api].key
@@ -214,6 +217,9 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
     """Make sure that the cluster offers `api`. Raises NotOffered, or Unreachable when no broker answers."""
     key, ours = BY_NAME[api].key, BY_NAME[api].versions
     offered = cluster.client.versions(cluster.entrance(deadline)).get(key)
+    if api in _OF_KRAFT and cluster.uses_zookeeper:
+        hint = "`logctl node list` shows the brokers and the controller"
+        raise NeedsKRaft(f"this cluster uses ZooKeeper, and {api} is for clusters with a KRaft quorum", hint)
     if offered is None:
         raise lacking(api)
     lowest, highest = offered

@@ -127,7 +127,7 @@ def resolve(
     cluster: Cluster, position: Position, held: Mapping[Place, Range], committed: bool, deadline: Deadline
 ) -> dict[Place, int]:
     """The offset that `position` means in each partition of `held`. Offsets before the first or behind the end are
-    returned unchanged; the caller handles them."""
+    returned unchanged; the caller handles them. BEFORE_END counts offsets here; a consumer counts records."""
     if position.kind is PositionKind.TIME:
         at = list_offsets(cluster, dict.fromkeys(held, position.value), committed, deadline)
         return {place: at[place] if at[place] >= 0 else held[place].end for place in held}

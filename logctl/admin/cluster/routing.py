@@ -59,6 +59,9 @@ DESTINATION: Final[dict[str, Destination]] = {
 
 _READS: Final = ("Describe", "List", "Fetch", "Find", "Metadata", "ApiVersions", "OffsetF", "ConsumerGroupD", "InitP")
 
+METADATA_MAX_AGE_S: Final = 5.0
+"""How often a reader or writer that keeps running looks for new partitions."""
+_LEADER_AND_ISR: Final = 4
 _ASKED_AT_MOST: Final = 3
 """So many brokers are asked for the same, one after the other, while the first ones are silent."""
 _ASK_AGAIN: Final = frozenset(
@@ -72,6 +75,10 @@ _ASK_AGAIN: Final = frozenset(
         errors.BROKER_NOT_AVAILABLE,
     )
 )
+
+
+class NeedsKRaft(NotOffered):
+    """The request has no meaning in a cluster with ZooKeeper."""
 
 
 class ClusterBroker(NamedTuple):
@@ -212,6 +219,12 @@ class Cluster:
         from logctl.wire.api import BY_NAME
 
         return self._entrance is not None and BY_NAME[name].key in self.client.versions(self._entrance)
+
+    @property
+    def uses_zookeeper(self) -> bool:
+        """Only brokers under a ZooKeeper controller serve LeaderAndIsr. Known once a broker has answered anything."""
+        served = () if self._entrance is None else self.client.versions(self._entrance)
+        return _LEADER_AND_ISR in served and not self.offers("DescribeQuorum")
 
     # -- what is where -----------------------------------------------------------------------------------------------
 

@@ -6,6 +6,12 @@ import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.cluster.coordinator_faults import (
+    OFFSETS_TOPIC,
+    group_coordinator_faults,
+    leaders_of,
+    listing_failures,
+)
 from logctl.admin.cluster.coordinators import Coordinators, newest
 from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.cluster.routing import Cluster, refusal
@@ -16,7 +22,7 @@ from logctl.wire import errors
 
 
 class GroupOverview(NamedTuple):
-    """A group as its coordinator lists it. `kind` and `state` are empty if the cluster is too old to report them."""
+    """A group as its coordinator lists it. `state` is empty if the cluster is too old to report it."""
 
     name: str
     kind: str
@@ -59,6 +65,17 @@ class FoundGroups(NamedTuple):
 
 
 def list_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
+    """The groups selected. Brokers and coordinators whose groups are missing are named among the failures. Raises when
+    no broker answers."""
+    leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
+    found = served_groups(cluster, selection, deadline)
+    failed = [broker for broker in cluster.brokers if f"broker {broker}" in found.failures]
+    faults = group_coordinator_faults(cluster, leaders, failed, deadline)
+    found.failures.update(listing_failures("groups", OFFSETS_TOPIC, faults))
+    return found
+
+
+def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline) -> FoundGroups:
     """The groups selected, of every broker; a broker that does not answer is named among the failures. Raises when none
     does."""
     from logctl.wire.messages.list_groups import ListGroupsRequest
@@ -88,12 +105,13 @@ def list_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadline)
 
 
 def _listed(entry: Any, node_id: int) -> GroupOverview:
-    return GroupOverview(entry.group_id, entry.group_type, entry.group_state, entry.protocol_type, node_id)
+    kind = entry.group_type or "classic"  # brokers that report no type (before 3.8) have no other
+    return GroupOverview(entry.group_id, kind, entry.group_state, entry.protocol_type, node_id)
 
 
 def group_names(cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:
     """The groups that can be suggested for a name that does not exist; those of a broker that fails are left out."""
-    return tuple(group.name for group in list_groups(cluster, GroupSelection(), deadline).groups)
+    return tuple(group.name for group in served_groups(cluster, GroupSelection(), deadline).groups)
 
 
 def _silent(missing: Mapping[int, LogctlError]) -> dict[str, LogctlError]:
@@ -157,7 +175,7 @@ def describe(
     groups: dict[str, Group] = {}
     failures: dict[str, LogctlError] = {}
     missed: list[str] = []
-    open_still = [name for name, listed in wanted.items() if listed is None or not listed.kind]
+    open_still = [name for name, listed in wanted.items() if listed is None]
     for kind in KINDS:
         of_kind = [name for name, listed in wanted.items() if listed is not None and listed.kind.lower() == kind.name]
         if not (of_kind or open_still) or newest(coordinators.cluster, kind.api, deadline) < 0:
@@ -180,7 +198,7 @@ def _explain_unknown(
     deadline: Deadline,
 ) -> None:
     """Report the names that no coordinator could describe. Raises when nothing else was found."""
-    existing = {group.name: group for group in list_groups(cluster, GroupSelection(), deadline).groups}
+    existing = {group.name: group for group in served_groups(cluster, GroupSelection(), deadline).groups}
     for name in unknown:
         failures[name] = unknown_group(name, existing)
     if not groups and set(failures) == set(unknown):

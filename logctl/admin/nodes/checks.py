@@ -20,9 +20,10 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition
+from logctl.admin.cluster.coordinator_faults import LOADING, OFFSETS_TOPIC
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster
+from logctl.admin.cluster.routing import Cluster, NeedsKRaft
 from logctl.admin.moves.throttles import RATES, Throttles
 from logctl.admin.nodes.health import ClusterView, look, missing, unanswered
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
@@ -160,6 +161,14 @@ def _internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[_F
             yield _Finding(Severity.WARNING, f"topic {name}", sentence, hint)
 
 
+def _group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
+    for fault, numbers in view.coordinator_faults.items():
+        severity = Severity.WARNING if fault.startswith(LOADING) else Severity.CRITICAL
+        sentence = f"{counted(len(numbers), 'partition')} {fault}, whose groups have no coordinator: {_listed(numbers)}"
+        hint = "these groups can neither join nor commit; the log of the partitions' broker has the reason"
+        yield _Finding(severity, f"topic {OFFSETS_TOPIC}", sentence, hint)
+
+
 def _stays(view: ClusterView, topic: str, partition: Partition) -> int:
     """How many replicas the partition has once a move under way is over."""
     move = view.moves.get((topic, partition.number))
@@ -172,6 +181,9 @@ def _stays(view: ClusterView, topic: str, partition: Partition) -> int:
 def _controller(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     failure = view.unseen.get("quorum")
     hint = "without one nothing can be created, changed or elected: a majority of the controllers must be running"
+    if isinstance(failure, NeedsKRaft):
+        hint = "without one nothing can be created, changed or elected: the brokers must reach ZooKeeper"
+        yield _Finding(Severity.INFO, _CLUSTER, "this cluster uses ZooKeeper, whose own health is not checked")
     if view.quorum is not None:
         if view.quorum.leader_id is None:
             yield _Finding(Severity.CRITICAL, _CLUSTER, "there is no active controller", hint)
@@ -430,6 +442,7 @@ CHECKS: Final[dict[str, Check]] = {
         _internal_topics,
         ("moves", "fenced"),
     ),
+    "group-coordinators": Check("groups without a coordinator", ("topics", "coordinators"), _group_coordinators),
     "no-preferred-leader": Check("partitions not led by their preferred replica", ("topics",), _preferred_leader),
     "controller": Check("an active controller that answers", (), _controller, ("quorum",)),
     "lagging-quorum": Check("voters and observers of the metadata log that lag", ("quorum",), _lagging_quorum),
@@ -487,10 +500,10 @@ def judge(
 
 def _made(check: Check, view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     hindered = [view.unseen[part] for part in check.needs if part in view.unseen]
-    if hindered:
-        yield _not_made(hindered[0])
-    else:
+    if not hindered:
         yield from check.make(view, limits)
+    elif not isinstance(hindered[0], NeedsKRaft):
+        yield _not_made(hindered[0])
 
 
 def _not_made(error: LogctlError) -> _Finding:

@@ -15,6 +15,8 @@ placed on the node meanwhile.
 
 A node that runs on another machine is drained and loses its vote; then it must be stopped there, and the same command
 goes on. The same holds after any interruption: steps that are done are not repeated.
+
+With ZooKeeper a broker has no vote, and its registration ends with its process: draining is all there is to do.
 """
 
 from __future__ import annotations
@@ -85,7 +87,7 @@ class Decommission(NamedTuple):
         title = f"drain node {self.node_id}" if self.only_drain else f"decommission node {self.node_id}"
         self._refuse_strangers(snapshot)
         parts = [self._drained(snapshot)]
-        if not self.only_drain:
+        if not (self.only_drain or snapshot.uses_zookeeper):
             parts += [self._voteless(snapshot), *self._gone(snapshot)]
         changes = tuple(change for part in parts for change in part.changes)
         steps = tuple(step for part in parts for step in part.steps)
@@ -96,8 +98,10 @@ class Decommission(NamedTuple):
         return Plan(title, changes, steps, (), warnings, snapshot.cluster_id, Wants(looks=looks))
 
     def _refuse_strangers(self, snapshot: Snapshot) -> None:
-        if any((self._broker(snapshot), self._vote(snapshot), self._own(snapshot))):
+        if self._broker(snapshot) or self._vote(snapshot) or self._own(snapshot) or held_by(self.node_id, snapshot, {}):
             return
+        if snapshot.uses_zookeeper and not self.only_drain:
+            return  # a broker that was drained and stopped leaves no trace
         known = {*snapshot.brokers, *map(int, (snapshot.states.get(QUORUM) or {}).get("voters", ()))}
         raise OperationFailed(
             f"node {self.node_id} is not in the cluster", f"there are {', '.join(map(str, sorted(known)))}"
@@ -182,12 +186,18 @@ class Decommission(NamedTuple):
         return self._own(snapshot) is None and self.node_id in snapshot.brokers
 
     def _warnings(self, snapshot: Snapshot) -> tuple[str, ...]:
+        if snapshot.uses_zookeeper:
+            stop = f"stop broker {self.node_id} once it is drained: with ZooKeeper nothing needs unregistering"
+            return (stop,) if self.node_id in snapshot.brokers else ()
         found: tuple[str, ...] = ()
         quorum = snapshot.states.get(QUORUM) or {"voters": {}}
         if str(self.node_id) in quorum["voters"] and successor(quorum, self.node_id, snapshot.brokers) is None:
             place = local.data_flag(Path(self.here.folder)) if self.here else ""
             more = f"`logctl node join --voter{place}` adds another"
             found = tuple(f"{one}; {more}" for one in tolerance(len(quorum["voters"]) - 1))
+        if self._broker(snapshot) is None and held_by(self.node_id, snapshot, {}):
+            reason = "the cluster does not list it, and Apache Kafka lists stopped brokers only since 4.0"
+            found = (*found, f"broker {self.node_id} is not unregistered: {reason}")
         if self._elsewhere(snapshot):
             host = snapshot.brokers[self.node_id].address.host
             stop = f"node {self.node_id} runs on {host} and is not stopped from here: stop it there, then repeat this"
@@ -197,6 +207,9 @@ class Decommission(NamedTuple):
     def _nothing(self, snapshot: Snapshot) -> str:
         if self.only_drain:
             return f"node {self.node_id} holds no replicas"
+        if snapshot.uses_zookeeper:
+            state = "stop it now" if self.node_id in snapshot.brokers else "it is not among the brokers"
+            return f"broker {self.node_id} holds no replicas, and with ZooKeeper nothing needs unregistering: {state}"
         host = snapshot.brokers[self.node_id].address.host
         raise Declined(
             f"node {self.node_id} holds nothing any more, but it runs on {host}, where it cannot be stopped from here",

@@ -8,6 +8,7 @@ A `ClusterView` is put together from parts, each of which costs a request or one
     min_isr    min.insync.replicas, of those topics alone that lack a replica in sync
     moves      ListPartitionReassignments
     log_dirs   DescribeLogDirs of every broker at once
+    coordinators  DescribeGroups of each leader of __consumer_offsets: partitions that it has not loaded
     quorum     DescribeQuorum
     fenced     DescribeCluster, which also lists brokers that are registered and not serving
     factors    the replication factors that brokers are configured to create internal topics with
@@ -33,6 +34,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
 from logctl.admin.cluster.capabilities import need
+from logctl.admin.cluster.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.fenced import fenced_brokers
 from logctl.admin.cluster.positions import Place
@@ -80,6 +82,7 @@ class ClusterView(NamedTuple):
     throttles: Throttles = NO_THROTTLES
     uncompacted: Mapping[str, str] = MappingProxyType({})
     open_listeners: Mapping[int, tuple[str, ...]] = MappingProxyType({})
+    coordinator_faults: Mapping[str, list[int]] = MappingProxyType({})
     unseen: Mapping[str, LogctlError] = MappingProxyType({})
     silent: Mapping[int, LogctlError] = MappingProxyType({})
     taken_s: float = 0.0
@@ -87,6 +90,7 @@ class ClusterView(NamedTuple):
 
 PARTS: Final = (
     "topics", "min_isr", "moves", "log_dirs", "quorum", "fenced", "factors", "throttles", "listeners", "compaction",
+    "coordinators",
 )  # fmt: skip
 
 
@@ -203,6 +207,13 @@ def _with_log_dirs(cluster: Cluster, view: ClusterView, deadline: Deadline) -> C
     return view._replace(log_dirs=found, silent=silent)
 
 
+def _with_coordinators(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
+    if OFFSETS_TOPIC not in view.topics:
+        return view
+    leaders = {partition.number: partition.leader for partition in view.topics[OFFSETS_TOPIC].partitions}
+    return view._replace(coordinator_faults=group_coordinator_faults(cluster, leaders, view.silent, deadline))
+
+
 def _with_quorum(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     return view._replace(quorum=describe_quorum(cluster, deadline))
 
@@ -258,6 +269,7 @@ def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) ->
 _ASKS: Final[dict[str, Callable[[Cluster, ClusterView, Deadline], ClusterView]]] = {
     "min_isr": _with_min_isr,
     "log_dirs": _with_log_dirs,
+    "coordinators": _with_coordinators,
     "fenced": _with_fenced,
     "factors": _with_factors,
     "throttles": _with_throttles,

@@ -17,6 +17,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.nodes.checks import CHECKS, judge, parts_of
 from logctl.admin.nodes.health import ClusterView, look, partition_counts
 from logctl.admin.playbooks.projection import Projection
+from logctl.errors import Unreachable
 
 
 class ClusterFacts(TypedDict):
@@ -211,6 +212,8 @@ def _groups(session: Session) -> list[GroupFacts]:
     from logctl.admin.groups.groups import GroupSelection, list_groups
 
     found = list_groups(session.cluster, GroupSelection(), session.deadline)
+    for failure in found.failures.values():
+        raise Unreachable(failure.message, failure.hint)  # `until` waits; no condition is judged on some of the groups
     return [{"name": one.name, "type": one.kind, "state": one.state} for one in found.groups]
 
 

@@ -157,6 +157,8 @@ class PlaybookRun:
         self._writes = RunJournal(self._journal)
         self._risk = Risk.SAFE
         self._failures: list[str] = []
+        self._notes: dict[str, tuple[str, ...]] = {}
+        """Why the change of a step had nothing to do."""
         self._changed = record is not None
         self._step_records = {} if record is None else dict(record.steps)
         """The last record of each step, with the hidden output that the journal lacks."""
@@ -277,7 +279,7 @@ class PlaybookRun:
             raise
         done = self._note(PlaybookStepRecord(key, title, DONE, value if step.register else None))
         if not isinstance(step.act, TellAct):
-            yield done._replace(sentences=("nothing to do",) if value == UNCHANGED else ())
+            yield done._replace(sentences=("nothing to do", *self._notes.pop(key, ())) if value == UNCHANGED else ())
         return value
 
     def _note(self, record: PlaybookStepRecord, *sentences: str) -> PlaybookStepChanged:
@@ -353,6 +355,7 @@ class PlaybookRun:
                 "look at what is left with `logctl playbook resume`, which shows it and asks again",
             )
         if not run.plan.steps and run.origin.resumes is None:
+            self._notes[key] = run.plan.notes
             return UNCHANGED
         self._changed = True
         answer = Answer(True, name_of(run.plan, self._session.context))

@@ -6,11 +6,13 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.executor import ExplainedOutcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Topic, Wants
-from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.configs.values import same_value
+from logctl.admin.topics.pending_deletion import PENDING_HINT, pending_deletions
 from logctl.admin.topics.topics import TopicSelection, check_name, no_match, refuse_patterns, unknown_topics
 from logctl.admin.wording import counted
 from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
@@ -181,7 +183,11 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     )
     request = CreateTopicsRequest(topics=[topic], timeout_ms=int(deadline.left_s * 1000), validate_only=dry)
     response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.topics])
-    return {Resource("topic", result.name): _outcome(result, "create") for result in response.topics}
+    outcomes = {Resource("topic", result.name): _outcome(result, "create") for result in response.topics}
+    for error in outcomes.values():
+        if error is not None and error.kafka_name == "TOPIC_ALREADY_EXISTS" and cluster.uses_zookeeper:
+            error.hint = PENDING_HINT
+    return outcomes
 
 
 # -- growing ---------------------------------------------------------------------------------------------------------
@@ -342,11 +348,37 @@ def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     name = arguments["name"]
     if dry:
         return {}
+    offline = _offline_holders(cluster, name, deadline) if cluster.uses_zookeeper else []
     request = DeleteTopicsRequest(
         topics=[DeleteTopicState(name=name)], topic_names=[name], timeout_ms=int(deadline.left_s * 1000)
     )
     response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.responses])
-    return {Resource("topic", name): _outcome(result, "delete") for result in response.responses}
+    resource, outcomes = Resource("topic", name), ExplainedOutcomes()
+    for result in response.responses:
+        outcomes[resource] = _outcome(result, "delete")
+    if cluster.uses_zookeeper and not any(outcomes.values()):
+        if offline:
+            brokers = f"broker {offline[0]} is" if len(offline) == 1 else f"brokers {', '.join(map(str, offline))} are"
+            outcomes.sentences[resource] = f"topic {name} is marked for deletion until {brokers} back"
+        elif not _wait_until_removed(cluster, name, deadline):
+            outcomes.sentences[resource] = f"topic {name} is marked for deletion: its brokers have not removed it yet"
+    return outcomes
+
+
+def _offline_holders(cluster: Cluster, name: str, deadline: Deadline) -> list[int]:
+    """The brokers that have a replica of the topic and are down."""
+    metadata = cluster.refresh(deadline, [name])
+    partitions = [partition for topic in metadata.topics for partition in topic.partitions]
+    return sorted({broker for partition in partitions for broker in partition.replica_nodes} - metadata.brokers.keys())
+
+
+def _wait_until_removed(cluster: Cluster, name: str, deadline: Deadline) -> bool:
+    patience, backoff = deadline.at_most(deadline.left_s / 2), Backoff()
+    while pending_deletions(cluster, [name], deadline):
+        if patience.expired:
+            return False
+        backoff.pause(patience)
+    return True
 
 
 def _outcome(result: Any, verb: str) -> LogctlError | None:

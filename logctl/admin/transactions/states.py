@@ -10,6 +10,12 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.cluster.capabilities import need
+from logctl.admin.cluster.coordinator_faults import (
+    TRANSACTIONS_TOPIC,
+    leaders_of,
+    listing_failures,
+    offline_coordinators,
+)
 from logctl.admin.cluster.coordinators import newest
 from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.cluster.link import Address
@@ -95,7 +101,7 @@ def list_transactions(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> F
     from logctl.wire.messages.list_transactions import ListTransactionsRequest
 
     need(cluster, "ListTransactions", deadline)
-    cluster.refresh(deadline)
+    offline = offline_coordinators(leaders_of(cluster.refresh(deadline, [TRANSACTIONS_TOPIC]), TRANSACTIONS_TOPIC))
     version = newest(cluster, "ListTransactions", deadline)
     _check_filters(wanted, version)
     request = ListTransactionsRequest(
@@ -120,6 +126,7 @@ def list_transactions(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> F
         left = set() if last else loading
         if left:
             backoff.pause(patience)
+    found.failures.update(listing_failures("transactions", TRANSACTIONS_TOPIC, offline))
     found.transactions.sort()
     return found
 

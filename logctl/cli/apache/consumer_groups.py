@@ -130,9 +130,9 @@ def _wide(texts: Iterable[str | None], least: int = 15) -> int:
 
 def consumer_groups(session: Session) -> list[GroupOverview]:
     """The groups of consumers, by name. Raises what keeps a broker from listing its groups."""
-    from logctl.admin.groups.groups import GroupSelection, list_groups
+    from logctl.admin.groups.groups import GroupSelection, served_groups
 
-    found = list_groups(session.cluster, GroupSelection(), session.deadline)
+    found = served_groups(session.cluster, GroupSelection(), session.deadline)
     for failure in found.failures.values():
         raise failure
     return [

@@ -34,9 +34,9 @@ def run(given: GivenOptions) -> int:
     if kind is not None and kind.lower() not in _TYPES:
         raise ScriptFailure("--group-type must be a valid group type.")
     with connected(given, "listGroups") as session:
-        from logctl.admin.groups.groups import GroupSelection, list_groups
+        from logctl.admin.groups.groups import GroupSelection, served_groups
 
-        found = list_groups(session.cluster, GroupSelection(), session.deadline)
+        found = served_groups(session.cluster, GroupSelection(), session.deadline)
         for failure in found.failures.values():
             raise failure
     chosen = [one for one in found.groups if _is_meant(given, one.kind.lower(), one.protocol_type)]

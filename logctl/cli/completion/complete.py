@@ -180,9 +180,9 @@ def _topics(session: Any) -> list[str]:
 
 
 def _groups(session: Any) -> list[str]:
-    from logctl.admin.groups.groups import GroupSelection, list_groups
+    from logctl.admin.groups.groups import GroupSelection, served_groups
 
-    return [group.name for group in list_groups(session.cluster, GroupSelection(), session.deadline).groups]
+    return [group.name for group in served_groups(session.cluster, GroupSelection(), session.deadline).groups]
 
 
 def _brokers(session: Any) -> list[str]:
