@@ -176,6 +176,7 @@ def test_an_aborted_transaction_is_left_out_with_read_committed(logs: ScriptedLo
     held.end_transaction(7, commit=True)
     everything = [b"aborted", b"plain", b"committed", b"second"]
     assert values(logs, partitions=(0,)) == everything
+    assert values(logs, partitions=(0,), start=Position(PositionKind.BEFORE_END, 2)) == everything[-2:]
     held.aborted = [AbortedTransaction(producer_id=7, first_offset=0)]
     assert values(logs, partitions=(0,), committed=True) == everything[1:]
 

@@ -73,13 +73,11 @@ class GroupReader:
         """Join the group and get an assignment. Raises what `Consumer.open` does, and OperationFailed for a
         group that cannot be joined."""
         places = self._consumer.places(deadline)
-        self._topics = sorted({topic for topic, _ in places})
-        if newest(self._cluster, "ConsumerGroupHeartbeat", deadline) < 0:
+        self._consumer.is_member = self._try_to_join(deadline)
+        if not self._consumer.is_member:
             self._take_all(places, deadline)
-        else:
-            self._join(deadline)
-            if not self._consumer.waits_for_partitions:
-                self._wait_for_partitions(deadline)
+        elif not self._consumer.waits_for_partitions:
+            self._wait_for_partitions(deadline)
         self._next_commit = Deadline(_COMMIT_EVERY_S)
         self._consumer.on_turn = self._tend
 
@@ -140,6 +138,19 @@ class GroupReader:
             raise live_group(self._group, {"state": found.state, "members": [one.sentence for one in found.members]})
         self._own(set(places), deadline)
 
+    def _try_to_join(self, deadline: Deadline) -> bool:
+        """False without the consumer protocol. A broker lists its API also where the protocol is switched off."""
+        if newest(self._cluster, "ConsumerGroupHeartbeat", deadline) < 0:
+            return False
+        try:
+            self._join(deadline)
+        except OperationFailed as error:
+            if error.kafka_name != "UNSUPPORTED_VERSION":
+                raise
+            self._member_id, self._epoch = "", _OUTSIDE
+            return False
+        return True
+
     def _join(self, deadline: Deadline) -> None:
         self._member_id = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
         self._epoch = _JOINS
@@ -162,12 +173,13 @@ class GroupReader:
         from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 
         joins = self._epoch == _JOINS
+        subscribed, self._topics = self._topics, sorted(self._consumer.topics)
         request = ConsumerGroupHeartbeatRequest(
             group_id=self._group,
             member_id=self._member_id,
             member_epoch=self._epoch,
             rebalance_timeout_ms=_REBALANCE_MS if joins else -1,
-            subscribed_topic_names=self._topics if joins else None,
+            subscribed_topic_names=self._topics if joins or self._topics != subscribed else None,
             topic_partitions=[] if joins else self._owned_by_id(),
         )
         code, answer = self._ask(request, deadline)

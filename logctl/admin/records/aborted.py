@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from logctl.wire.records import CONTROL_ABORT, BatchHeader, control_type, iter_batches
+from logctl.admin.records.message_sets import iter_converted
+from logctl.wire.records import CONTROL_ABORT, BatchHeader, control_type
 
 
 def batches_read(
@@ -22,7 +23,7 @@ def batches_read(
         ((entry.first_offset, entry.producer_id) for entry in answer.aborted_transactions or ()), reverse=True
     )
     in_abort: set[int] = set()
-    for batch in iter_batches(answer.records or b""):
+    for batch in iter_converted(answer.records or b""):
         header = header_of(batch)
         while aborted and aborted[-1][0] <= header.last_offset:
             in_abort.add(aborted.pop()[1])

@@ -12,6 +12,9 @@ batches and aborted transactions are walked over. With `committed`, batches of a
 list that the broker sends along (KIP-98): a producer is in an aborted transaction from the offset named until its abort
 marker.
 
+A consumer without an end looks for new partitions, and for new topics that match its pattern, every few seconds. It
+reads them from their beginning: all their records were written after it began.
+
 After errors (a leader moved, a broker went away) the metadata is refreshed and the request repeated, until there was no
 progress for the timeout. Records that the partition no longer has are reported in a notice, and reading continues at
 its first offset.
@@ -25,7 +28,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.cluster.link import Call
 from logctl.admin.cluster.positions import BEGINNING, END, Place, Position, PositionKind, Range, ranges, resolve
-from logctl.admin.cluster.routing import Cluster, leaderless, refusal
+from logctl.admin.cluster.routing import METADATA_MAX_AGE_S, Cluster, leaderless, refusal
 from logctl.admin.records.aborted import batches_read
 from logctl.admin.topics.topics import check_name, unknown_topics
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
@@ -54,7 +57,8 @@ class ConsumeOptions(NamedTuple):
     """From where to where. `stop` None: follow for ever. `at_most`: so many records in all. `committed`: leave out what
     belongs to open or aborted transactions. `timeout_s`: how long to retry without progress after errors.
     `prepare` masks each record before `keep` looks at it, which picks those that are delivered and counted against
-    `at_most`; `idle_s`: end when no record came for so long, though more may come."""
+    `at_most`; `idle_s`: end when no record came for so long, though more may come. `wants_topic`: which topics that
+    are created meanwhile are followed too."""
 
     start: Position = BEGINNING
     stop: Position | None = END
@@ -65,6 +69,7 @@ class ConsumeOptions(NamedTuple):
     keep: Callable[[Record], bool] | None = None
     idle_s: float | None = None
     prepare: Callable[[Record], Record] | None = None
+    wants_topic: Callable[[str], object] | None = None
 
 
 class Delivered(NamedTuple):
@@ -79,6 +84,10 @@ class Notice(NamedTuple):
     """Something the reader should know: records that were expected are not there."""
 
     sentence: str
+
+
+class UnreadableBatch(OperationFailed):
+    """A batch is damaged."""
 
 
 class _Cursor:
@@ -125,8 +134,12 @@ class Consumer:
         """Called at least once a second while reading; may `take` partitions and `drop` them."""
         self.waits_for_partitions = False
         """Go on without a partition: some may come."""
+        self.is_member = False
+        """A group assigns the partitions, new ones too."""
+        self._first_places: set[Place] = set()
+        self._metadata_age = Deadline(METADATA_MAX_AGE_S)
         self._cluster = cluster
-        self._topics = tuple(dict.fromkeys(topics))
+        self.topics = tuple(dict.fromkeys(topics))
         self._options = options
         self._cursors: dict[Place, _Cursor] = {}
         self._flying: dict[int, _Flight] = {}
@@ -158,16 +171,27 @@ class Consumer:
         the options say."""
         options = self._options
         held = ranges(self._cluster, places, options.committed, deadline)
-        starts = resolve(self._cluster, options.start, held, options.committed, deadline)
+        starts = self._resolve(options.start, held, deadline)
+        if self._first_places:
+            starts |= {place: found.first for place, found in held.items() if place not in self._first_places}
         stops: dict[Place, int] = {}
         if options.stop is not None:
-            stops = {**resolve(self._cluster, options.stop, held, options.committed, deadline), **(until or {})}
+            stops = {**self._resolve(options.stop, held, deadline), **(until or {})}
         if options.start.kind is PositionKind.OFFSET and all(starts[place] > held[place].end for place in held):
             raise _beyond(options.start.value, held)
         for place, found in held.items():
             stop = min(stops[place], found.end) if place in stops else None
             start = offsets.get(place, starts[place])
             self._cursors[place] = _Cursor(place, self._within(place, start, found), stop)
+
+    def _resolve(self, position: Position, held: Mapping[Place, Range], deadline: Deadline) -> dict[Place, int]:
+        if position.kind is not PositionKind.BEFORE_END:
+            return resolve(self._cluster, position, held, self._options.committed, deadline)
+        from logctl.admin.records.last_records import last_records_start
+
+        starts = last_records_start(self._cluster, held, position.value, self._options)
+        deadline.renew()
+        return starts
 
     def drop(self, places: Iterable[Place]) -> None:
         """Read these partitions no longer; what is on its way from them is not delivered."""
@@ -182,7 +206,7 @@ class Consumer:
 
     def places(self, deadline: Deadline) -> list[Place]:
         """The partitions of the topics, those that the options name. Raises as `open`."""
-        found = self._cluster.refresh(deadline, self._topics).topics
+        found = self._cluster.refresh(deadline, self.topics).topics
         missing = [entry.name for entry in found if entry.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION]
         if missing:
             raise unknown_topics(missing, [entry.name for entry in self._cluster.refresh(deadline, None).topics])
@@ -191,7 +215,30 @@ class Consumer:
             if entry.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
                 raise refusal(f"topic {entry.name}", entry.error_code)
             places += self._chosen(entry.name, len(entry.partitions))
+        self._first_places = set(places)
         return places
+
+    def _find_new_partitions(self) -> bool:
+        """Follow the partitions and matching topics that were added; returns whether there are any to read."""
+        options, before = self._options, len(self._cursors)
+        if options.stop is not None:
+            return False
+        try:
+            asked = None if options.wants_topic else self.topics
+            found = self._cluster.refresh(Deadline(options.timeout_s), asked).topics
+        except (Unreachable, DeadlineExceeded):
+            return False  # fetching reports a cluster that stays away
+        finally:
+            self._metadata_age.renew()
+        for entry in found:
+            if entry.name not in self.topics:
+                if entry.is_internal or not (options.wants_topic and options.wants_topic(entry.name)):
+                    continue
+                self.topics += (entry.name,)
+            for number in () if self.is_member else range(len(entry.partitions)):
+                if options.partitions is None or number in options.partitions:
+                    self._cursors.setdefault((entry.name, number), _Cursor((entry.name, number), 0, None))
+        return len(self._cursors) > before
 
     def _chosen(self, topic: str, count: int) -> list[Place]:
         numbers = self._options.partitions
@@ -230,8 +277,7 @@ class Consumer:
         idle = Deadline(self._options.idle_s or 0.0)
         while self._goes_on():
             self.on_turn()
-            if self._stale:
-                self._relearn()
+            self._refresh_metadata()
             self._dispatch()
             if not self._flying and self._leaderless:
                 self._worsen(leaderless(self._leaderless))
@@ -244,16 +290,24 @@ class Consumer:
                 for flight in self._flying.values():
                     flight.deadline.renew()
             portions = [portion for node in self._landed() for portion in self._absorb(node)]
-            if not self._stale:
+            if not (self._stale or self._metadata_age.expired):
                 self._dispatch()
             yield from self._drain_notices()
             for portion in portions:
                 yield from self._unpack(portion)
-            if portions:
-                idle = Deadline(self._options.idle_s or 0.0)
-            elif self._options.idle_s is not None and idle.expired:
+            is_idle = self._options.idle_s is not None and idle.expired
+            if portions or (is_idle and self._find_new_partitions()):
+                idle.renew()
+            elif is_idle:
                 break
         yield from self._drain_notices()
+
+    def _refresh_metadata(self) -> None:
+        if self._stale:
+            self._relearn()
+        if self._metadata_age.expired:
+            self._metadata_age.renew()
+            self._find_new_partitions()
 
     def _goes_on(self) -> bool:
         return self.waits_for_partitions or any(not cursor.finished for cursor in self._cursors.values())
@@ -419,7 +473,7 @@ class Consumer:
         deadline = self._trouble[0] if self._trouble is not None else Deadline(self._options.timeout_s)
         self._backoff.pause(deadline)
         try:
-            self._cluster.refresh(deadline.at_most(5.0), self._topics)
+            self._cluster.refresh(deadline.at_most(5.0), self.topics)
         except (Unreachable, DeadlineExceeded) as error:
             self._worsen(error)
             return
@@ -460,7 +514,7 @@ def _beyond(offset: int, held: dict[Place, Range]) -> OperationFailed:
     return OperationFailed(f"offset {offset} is beyond the end: {ends}", "use --from end to wait there with --follow")
 
 
-def _unreadable(place: Place, offset: int, error: WireError) -> OperationFailed:
-    return OperationFailed(
+def _unreadable(place: Place, offset: int, error: WireError) -> UnreadableBatch:
+    return UnreadableBatch(
         f"{_where(place)}, offset {offset}: the batch cannot be read: {error}", "skip it with --from and a later offset"
     )

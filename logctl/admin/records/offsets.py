@@ -94,6 +94,11 @@ def look_up(
     return whole, failures
 
 
+def default_when(cluster: Cluster, deadline: Deadline) -> int:
+    """The newest record, or the end on a cluster that cannot find that record."""
+    return MAX_TIMESTAMP if newest(cluster, "ListOffsets", deadline) >= _SINCE_VERSION[MAX_TIMESTAMP][0] else LATEST
+
+
 def _check_known(cluster: Cluster, when: int, deadline: Deadline) -> None:
     version, release = _SINCE_VERSION.get(when, (0, ""))
     if newest(cluster, "ListOffsets", deadline) < version:

@@ -20,6 +20,9 @@ when the broker answered that it did not append it; every other lost batch is co
 A leader whose quota is exceeded returns a throttle time (KIP-219). Until it has passed nothing is sent there, and the
 time does not count against the batches that wait for it.
 
+Between batches the metadata is read again every few seconds, so that keys are placed among added partitions as other
+clients place them.
+
 A batch with an unknown outcome must not be followed by one with the same sequence numbers: the broker could treat the
 second as a duplicate of the first. So production halts there; what was not sent is counted as such.
 """
@@ -34,7 +37,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.cluster.client import Lost
 from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.cluster.link import Call
-from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.admin.cluster.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.admin.records.partitioner import Sticky, partition_for
 from logctl.admin.topics.auto_created import request_creation
 from logctl.admin.topics.topics import check_name, near_names, unknown_topics
@@ -156,6 +159,8 @@ class Producer:
         self._lanes: list[_Lane] = []
         self._flights: list[_Flight] = []
         self._leaders_stale = False
+        self._metadata_age = Deadline(METADATA_MAX_AGE_S)
+        self._between_batches = True
         self._backoff = Backoff()
         self._halted: LogctlError | None = None
         self._trouble: LogctlError | None = None
@@ -204,6 +209,10 @@ class Producer:
 
         Raises UsageError for a partition the topic does not have, and what halted production, if anything did.
         """
+        is_unknown = partition is not None and partition >= len(self._lanes)
+        if is_unknown or (self._between_batches and self._metadata_age.expired):
+            self._add_new_partitions()
+        self._between_batches = False
         lane = self._lanes[self._place(record.key, partition, f"line {line}: ")]
         key, value, headers, timestamp = record
         if timestamp < 0:
@@ -217,6 +226,19 @@ class Producer:
             self._turn(0.0)
             while len(lane.sealed) >= _SEALED_MAX:
                 self._turn(1.0)
+
+    def _add_new_partitions(self) -> None:
+        """A Metadata request that times out closes its connection, so it waits until no batch is on its way."""
+        while self._flights:
+            self._turn(1.0)
+        try:
+            found = self._cluster.refresh(Deadline(METADATA_MAX_AGE_S), (self.topic,)).topics[0]
+        except (Unreachable, DeadlineExceeded):
+            return  # sending reports a cluster that stays away
+        finally:
+            self._metadata_age.renew()
+        identity = self._lanes[0].identity
+        self._lanes += [_Lane(number, identity) for number in range(len(self._lanes), len(found.partitions))]
 
     def _place(self, key: bytes | None, partition: int | None, where: str = "") -> int:
         count = len(self._lanes)
@@ -242,6 +264,7 @@ class Producer:
         deadline = Deadline(self._options.timeout_s)
         lane.sealed.append(_Batch(lane.records, lane.lines, lane.open_bytes, deadline))
         lane.records, lane.lines, lane.open_bytes = [], [], 0
+        self._between_batches = True
         self._sticky.move_on()
         self._sticky_place = -1
 
@@ -462,6 +485,9 @@ class Producer:
         if isinstance(error, AccessDenied) or batch.doubtful:
             self.tally.unknown += len(batch.records) if batch.doubtful else 0
             self._halt(error)
+        elif code == errors.UNSUPPORTED_FOR_MESSAGE_FORMAT and self.idempotent:
+            hint = "the topic's message.format.version is older than 0.11: add --no-idempotent"
+            self._refused(lane, batch, f"{error} ({hint})")
         else:
             self._refused(lane, batch, str(error))
 

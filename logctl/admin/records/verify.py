@@ -23,6 +23,7 @@ from collections import Counter
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from logctl.admin.records.message_sets import as_batches, codec_of, is_message
 from logctl.wire.compression import NAMES
 from logctl.wire.errors import WireError
 from logctl.wire.records import (
@@ -99,14 +100,19 @@ class PartitionCheck:
         self.batches += 1
         self.size_bytes += len(batch)
         try:
-            header = check_batch(batch)
+            parts = as_batches(batch, self._epoch) if is_message(batch) else [batch]
+            headers = [check_batch(part) for part in parts]
         except WireError as error:
             base = int.from_bytes(batch[:8], "big", signed=True)
             known = len(batch) > _MAGIC_AT and batch[_MAGIC_AT] == 2
             self._find(base, "checksum" if known else "format", error.message)
             self._lose_track()
             return
-        self.codecs[_codec(header.compression)] += 1
+        self.codecs[_codec(codec_of(batch) if is_message(batch) else headers[0].compression)] += 1
+        for header, part in zip(headers, parts, strict=True):
+            self._check_content(header, part)
+
+    def _check_content(self, header: BatchHeader, batch: memoryview) -> None:
         self._check_place(header)
         records = self._unpack(header, batch)
         if header.is_control:

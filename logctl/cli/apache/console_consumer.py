@@ -127,6 +127,8 @@ def _consume(session: Session, given: GivenOptions, writer: Writer, counted: lis
         _print_timeout()
         return
     options = _consume_options(given)._replace(prepare=masked(session))
+    if include := given.text("include"):
+        options = options._replace(wants_topic=re.compile(include.replace(",", "|")).fullmatch)
     consumer = Consumer(session.cluster, topics, options)
     close = _open(session, given.text("group"), consumer)
     try:

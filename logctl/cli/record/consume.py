@@ -5,6 +5,7 @@ What the command works with is imported when it runs: its help and its usage err
 
 from __future__ import annotations
 
+import re
 from enum import Enum
 from typing import TYPE_CHECKING, Annotated
 
@@ -57,7 +58,7 @@ Topics = Annotated[
 ]
 ForGroup = Annotated[
     str | None,
-    typer.Option("-g", "--group", metavar="GROUP", help="Read on where this group stands, and commit."),
+    typer.Option("-g", "--group", metavar="GROUP", help="Start at this group's committed offsets, and commit."),
 ]
 Include = Annotated[
     str | None, typer.Option("--include", "--whitelist", metavar="REGEX", help="All topics with matching names.")
@@ -89,7 +90,7 @@ def consume_command(
     at_most: AtMost = None,
     group: ForGroup = None,
     include: Include = None,
-    follow: Annotated[bool, typer.Option("-f", "--follow", help="Go on and wait for new records.")] = False,
+    follow: Annotated[bool, typer.Option("-f", "--follow", help="Wait for new records and partitions.")] = False,
     idle: Idle = None,
     timeout_ms: Annotated[int | None, typer.Option("--timeout-ms", hidden=True)] = None,
     from_beginning: Annotated[bool, typer.Option("--from-beginning", hidden=True)] = False,
@@ -134,23 +135,26 @@ def consume_command(
     options = _options(session, span, partitions, at_most, isolation, follow, idle)._replace(
         keep=filters.keep(), prepare=masked(session)
     )
-    chosen = _topics(session, topics, named, include)
+    chosen, patterns = _topics(session, topics, named, include)
+    if patterns:
+        options = options._replace(wants_topic=lambda name: any(pattern.fullmatch(name) for pattern in patterns))
     if group is not None:
         return consume_for(session, group, chosen, options, printed)
     return consume(session, chosen, options, printed, only_count=count)
 
 
-def _topics(session: Session, topics: list[str] | None, named: str | None, include: str | None) -> list[str]:
-    """The topics named, and those that patterns match; internal topics only by name. Raises OperationFailed when a
-    pattern matches none."""
+def _topics(
+    session: Session, topics: list[str] | None, named: str | None, include: str | None
+) -> tuple[list[str], list[re.Pattern[str]]]:
+    """The topics that are named or matched (internal topics only by name), and the patterns. Raises OperationFailed
+    when a pattern matches none."""
     import fnmatch
-    import re
 
     from logctl.admin.topics.topics import is_pattern
 
     given = topics_of(topics, named) if include is None or topics or named else []
     if include is None and not any(map(is_pattern, given)):
-        return given
+        return given, []
     try:
         expressions = {name: re.compile(fnmatch.translate(name)) for name in given if is_pattern(name)}
         if include is not None:
@@ -164,7 +168,7 @@ def _topics(session: Session, topics: list[str] | None, named: str | None, inclu
         if not matched:
             raise OperationFailed(f"no topic matches {pattern}", "see `logctl topic list`")
         chosen += matched
-    return list(dict.fromkeys(chosen))
+    return list(dict.fromkeys(chosen)), list(expressions.values())
 
 
 def _options(

@@ -65,13 +65,14 @@ def offsets_command(
         ),
     ] = None,
     time: Annotated[
-        str,
+        str | None,
         typer.Option(
             "--time",
             metavar="TIME",
-            help="What OFFSET shows: latest, earliest, max-timestamp, ISO 8601 or milliseconds, ...",
+            help="What OFFSET shows: latest, earliest, max-timestamp, ISO 8601 or milliseconds, ... "
+            "Default: max-timestamp; latest before Apache Kafka 3.0.",
         ),
-    ] = "max-timestamp",
+    ] = None,
     partitions: Partitions = None,
     numbers: Annotated[str | None, typer.Option("--partitions", metavar="0,1", hidden=True)] = None,
     exclude_internal: Annotated[
@@ -86,10 +87,10 @@ def offsets_command(
     Example:
       logctl record offsets orders --time 2026-01-31T12:00:00Z
     """
-    from logctl.admin.records.offsets import by_name, look_up, parse_when
+    from logctl.admin.records.offsets import by_name, default_when, look_up, parse_when
     from logctl.admin.topics.topics import list_topics, selection_of
 
-    when = parse_when(time)
+    when = None if time is None else parse_when(time)
     wanted = _numbers(partitions, numbers)
     meant = selection_of(topics or (), regex, internal=not exclude_internal)
     found = list_topics(session.cluster, meant, session.deadline)
@@ -97,6 +98,8 @@ def offsets_command(
     places = [place for place in places if not wanted or place[1] in wanted]
     if not places and wanted:
         raise UsageError(f"none of these topics has partition {', '.join(map(str, sorted(wanted)))}")
+    if when is None:
+        when = default_when(session.cluster, session.deadline)
     told, failures = look_up(session.cluster, places, when, session.deadline)
     items = [_item(place, offsets) for place, offsets in told.items()]
     return OFFSETS.view(items, {**found.failures, **by_name(failures)}, cluster_id=found.cluster_id)

@@ -44,6 +44,7 @@ def test_a_topic_is_compacted_on_demand(logctl: Logctl, fresh: Fresh, cluster: M
     before = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
     done = logctl("compact", "trigger", name, "--wait", "-y")
     assert f"triggered the compaction of topic {name}" in done.err
+    assert "MiB before, " in done.err
     after = logctl("compact", "status", name, "-o", "json").json["partitions"][0]
     assert after["size_bytes"] < before["size_bytes"]
     # At most the segment being written, and one value of each of the ten keys.
@@ -75,11 +76,9 @@ def test_settings_are_put_back_after_a_trigger_was_killed(
     process.wait()
     assert own_settings(logctl, name) == {**OWN, "min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
     logctl("config", "set", "--topic", name, "segment.ms=20000")
-    refused = logctl("compact", "restore", name, "-y", code=1)
-    assert f"the settings of topic {name} were changed since it was triggered, and stay as they are" in refused.err
-    logctl("config", "set", "--topic", name, "segment.ms=10000")
-    logctl("compact", "restore", name, "-y")
-    assert own_settings(logctl, name) == OWN
+    restored = logctl("compact", "restore", name, "-y")
+    assert f"segment.ms of topic {name} was changed since the trigger, and stays" in restored.err
+    assert own_settings(logctl, name) == {**OWN, "segment.ms": "20000"}
     assert "no trigger has left its settings behind" in logctl("compact", "restore", name, "-y").err
 
 
@@ -93,3 +92,16 @@ def test_a_compaction_is_watched_to_its_end(logctl: Logctl, fresh: Fresh, cluste
     states = logctl(*watch).out.splitlines()
     assert states[-1] == "clean"
     assert set(states[:-1]) <= {"triggered", "cleaning"}
+
+
+@only("ours")
+def test_the_last_records_are_counted_across_the_gaps_of_compaction(logctl: Logctl, fresh: Fresh) -> None:
+    name = fresh("table")
+    table(logctl, name)
+    keys = [*range(20), *["often"] * 100, "twice", "twice"]
+    logctl("record", "produce", name, "-K", ":", stdin="".join(f"{key}:{offset}\n" for offset, key in enumerate(keys)))
+    logctl("compact", "trigger", name, "--wait", "-y")
+    left = [str(offset) for offset in (*range(20), 119, 121)]
+    for count in (1, 2, 5, 22, 23, 500):
+        assert logctl("record", "consume", name, "--from", f"-{count}").out.split() == left[-count:]
+        assert logctl("record", "consume", name, "--to", f"-{count}").out.split() == left[:-count]
