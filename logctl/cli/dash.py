@@ -130,6 +130,8 @@ def _check_terminal() -> None:
         raise UsageError(
             "the dashboard needs a terminal", "`logctl cluster health` and `logctl group lag` print to a pipe"
         )
+    if not sys.stderr.isatty():
+        raise UsageError("the dashboard draws on standard error, which is not the terminal", "leave out 2>FILE")
     if os.environ.get("TERM", "") in ("", "dumb"):
         raise UsageError(
             "the dashboard cannot draw on a terminal of the type 'dumb'", "set TERM, for instance xterm-256color"

@@ -96,3 +96,12 @@ def test_a_view_that_does_not_exist_is_named():
     terminal = Terminal("-b", "127.0.0.1:1", "topix")
     terminal.until("there is no view 'topix'")
     assert terminal.process.wait() == 2
+
+
+def test_redirected_standard_error_is_a_usage_error(node):
+    ours, theirs = pty.openpty()
+    done = subprocess.run([*DASH, "-b", node.address], stdin=theirs, stdout=theirs, stderr=subprocess.PIPE, text=True)
+    os.close(ours)
+    os.close(theirs)
+    assert done.returncode == 2
+    assert "draws on standard error" in done.stderr
