@@ -105,7 +105,7 @@ def test_an_error_is_reported_with_its_position(path: str, value: Any, sentence:
     ("text", "name", "sentence"),
     [
         ("", "plan.json", "plan.json: the file is empty"),
-        ('{\n "a": 1,\n}', "plan.json", "plan.json:3: this is not JSON: "),
+        ('{\n "a": 1,\n b}', "plan.json", "plan.json:3: this is not JSON: "),
         ('{"title": "a", "title": "b"}', "plan.json", "plan.json: the field 'title' is given twice"),
         ('{"a":' * 100_000, "plan.json", "plan.json: this is nested too deeply"),
         ('{"steps": [1e999]}', "plan.json", "plan.json: 1e999 is not a finite number"),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import pytest
@@ -14,6 +14,7 @@ from support.ports import free_port
 from support.several import several_up
 
 from logctl.engine import apache
+from logctl.errors import LogctlError
 
 HEAP = "512m"
 _IMPATIENT = {
@@ -26,14 +27,27 @@ _DATA_HOME = os.environ.get("XDG_DATA_HOME")
 """As it was when the tests began: a test may point XDG_DATA_HOME elsewhere, the artifacts stay where they are."""
 
 
-@functools.cache
 def classpath() -> str:
     """Apache's jars for `java -cp`; the test is skipped with the reason when they cannot be had."""
-    with _original_data_home():
-        reason = apache.available()
-        if reason:
-            pytest.skip(reason)
-        return apache.classpath()
+    return skip_without(apache.classpath)
+
+
+def skip_without(fetch_jars: Callable[[], str]) -> str:
+    """The classpath that the function fetches. It is tried once in a process; its failure skips every caller."""
+    found = _attempt(fetch_jars)
+    if isinstance(found, LogctlError):
+        pytest.skip(found.message)
+    return found
+
+
+@functools.cache
+def _attempt(fetch_jars: Callable[[], str]) -> str | LogctlError:
+    try:
+        with _original_data_home():
+            apache.java()
+            return fetch_jars()
+    except LogctlError as error:
+        return error
 
 
 def quick_jvm() -> tuple[str, ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import fcntl
+import functools
 import json
 import os
 import shutil
@@ -38,18 +39,19 @@ def modules() -> Path:
             pytest.skip(f"kafkajs needs node and npm, and there is no {program} on PATH")
     version = json.loads(PACKAGE.read_text(encoding="utf-8"))["dependencies"]["kafkajs"]
     home = _CACHE / f"kafkajs-{version}"
-    if not home.is_dir():
-        _install(home)
+    if not home.is_dir() and (failure := _install(home)):
+        pytest.skip(failure)
     return home / "node_modules"
 
 
-def _install(home: Path) -> None:
-    """The folder appears by one rename, when it is whole."""
+@functools.cache
+def _install(home: Path) -> str:
+    """The folder appears by one rename, when it is whole. Tried once in a process; returns why it failed."""
     home.parent.mkdir(parents=True, exist_ok=True)
     with (home.parent / "kafkajs.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if home.is_dir():
-            return
+            return ""
         partial = home.with_suffix(".partial")
         shutil.rmtree(partial, ignore_errors=True)
         partial.mkdir()
@@ -59,5 +61,6 @@ def _install(home: Path) -> None:
             command, cwd=partial, capture_output=True, text=True, timeout=INSTALL_TIMEOUT_S, check=False
         )
         if done.returncode != 0:
-            pytest.skip(f"npm could not fetch kafkajs: {done.stderr.strip().splitlines()[:1]}")
+            return f"npm could not fetch kafkajs: {done.stderr.strip().splitlines()[:1]}"
         partial.rename(home)
+    return ""
