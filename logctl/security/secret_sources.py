@@ -19,6 +19,7 @@ from collections.abc import Callable
 from typing import Final
 
 from logctl.errors import UsageError
+from logctl.extras import install_command
 from logctl.files.properties import parse_settings
 from logctl.files.sizes import SETTINGS_MAX_BYTES, read_stream
 from logctl.files.text import decoded
@@ -128,7 +129,7 @@ def _from_keyring(place: str, purpose: str) -> str:
     except ImportError:
         raise UsageError(
             f"{purpose}: keyring:{place} needs the package keyring, which is not installed",
-            "run: pip install 'logctl[keyring]'",
+            f"run: {install_command('keyring')}",
         ) from None
     try:
         found = keyring.get_password(service, user)

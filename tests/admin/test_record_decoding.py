@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 import threading
 from base64 import b64encode
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -144,7 +145,7 @@ def test_schemas_in_files(tmp_path: Path) -> None:
 def test_a_missing_library_is_named(decoder: PayloadDecoder, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(__import__("sys").modules, "fastavro", None)
     found = decoder.decode(framed(AVRO, avro_payload()))
-    assert "the package fastavro is missing; install it with: pip install 'logctl[schemas]'" in found.reason
+    assert f"fastavro is missing; install it with: {sys.executable} -m pip install fastavro" in found.reason
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,7 @@ from importlib.util import module_from_spec
 from typing import Any, Final, NamedTuple
 
 from logctl.errors import OperationFailed, UsageError
+from logctl.extras import install_command
 
 LONGEST: Final = 2000
 """Characters of one expression."""
@@ -68,7 +69,8 @@ def _cel() -> Any:
         package = PathFinder.find_spec("cel")
         found = package and PathFinder.find_spec("cel.cel", package.submodule_search_locations)
         if not found or found.loader is None:
-            raise UsageError("playbooks need the package common-expression-language", "install logctl again with pip")
+            name = "common-expression-language"
+            raise UsageError(f"playbooks need the package {name}", f"run: {install_command(name)}")
         module = module_from_spec(found)
         found.loader.exec_module(module)
         sys.modules["cel.cel"] = module

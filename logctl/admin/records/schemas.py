@@ -24,6 +24,7 @@ from typing import Any, Final
 
 from logctl.admin.records.registry_client import RegistryClient, SchemaAnswer
 from logctl.errors import UsageError
+from logctl.extras import install_command
 
 Decode = Callable[[bytes], Any]
 """A payload without what stands in front of it -> plain values. Raises ValueError."""
@@ -94,7 +95,7 @@ def _library(module: str, package: str) -> Any:
     try:
         return import_module(module)
     except ImportError:
-        raise ValueError(f"the package {package} is missing; install it with: pip install 'logctl[schemas]'") from None
+        raise ValueError(f"the package {package} is missing; install it with: {install_command(package)}") from None
 
 
 # -- files -------------------------------------------------------------------------------------------------------------

@@ -15,6 +15,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from logctl.errors import AccessDenied, UsageError
+from logctl.extras import install_command
 from logctl.security.sasl.kerberos_rules import KerberosRules
 from logctl.security.sasl.login_session import Authenticated, LoginFailed
 
@@ -25,7 +26,7 @@ try:
 except ImportError:
     raise UsageError(
         "Kerberos needs the package gssapi, which is not installed",
-        "install logctl with its extra: pip install '.[kerberos]' (needs the headers of Kerberos, libkrb5-dev)",
+        f"run: {install_command('gssapi')} (needs the headers of Kerberos, libkrb5-dev)",
     ) from None
 
 _NO_SECURITY_LAYER: Final = b"\1\0\0\0"

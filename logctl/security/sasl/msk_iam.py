@@ -12,6 +12,7 @@ from typing import Any, Final
 from urllib.parse import parse_qsl, urlsplit
 
 from logctl.errors import AccessDenied, UsageError
+from logctl.extras import install_command
 from logctl.security.sasl.client import SingleMessage
 
 try:
@@ -22,7 +23,7 @@ try:
 except ImportError:
     raise UsageError(
         "AWS_MSK_IAM needs the package botocore, which is not installed",
-        "install logctl with its extra: pip install '.[aws]'",
+        f"run: {install_command('botocore')}",
     ) from None
 
 _REGION_IN_HOST: Final = re.compile(r"\.kafka(?:-serverless)?\.([a-z0-9-]+)\.amazonaws\.com(?:\.cn)?$")
