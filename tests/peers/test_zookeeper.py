@@ -72,7 +72,7 @@ def kafka(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kafka]:
 
 
 def test_health_names_zookeeper_and_leaves_out_the_quorum(kafka: Kafka) -> None:
-    health = kafka("cluster health --check controller --check lagging-quorum --check quorum-voters -o json").out
+    health = kafka("cluster health controller lagging-quorum quorum-voters -o json").out
     assert health.count("this cluster uses ZooKeeper") == 1
     assert "DescribeQuorum" not in health
     assert "this cluster uses ZooKeeper" in kafka("cluster quorum", 1).err
