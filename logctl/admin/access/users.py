@@ -144,7 +144,7 @@ class Credential(NamedTuple):
     def arguments(self, name: str, mechanisms: Sequence[str] = ()) -> dict[str, Any]:
         """Of the step that sets the password for these mechanisms, or for the credential's own."""
         held = "password" if isinstance(self.password, Secret) else "password_from"
-        first, *further = mechanisms or [self.mechanism]
+        first, further = mechanisms[0] if mechanisms else self.mechanism, list(mechanisms[1:])
         arguments = {"name": name, "mechanism": first, "iterations": self.iterations, held: self.password}
         return {**arguments, "further_mechanisms": further} if further else arguments
 

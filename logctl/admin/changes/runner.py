@@ -30,7 +30,7 @@ from logctl.admin.changes.executor import (
 )
 from logctl.admin.changes.guard import Facts, GuardVerdict, Ruling, rule
 from logctl.admin.changes.operation import Operation, Plan, Unresolved
-from logctl.admin.changes.snapshot import observe
+from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
 from logctl.admin.contexts.session import Session
 from logctl.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
@@ -101,19 +101,22 @@ class ChangeRun:
                 raise Cancelled("cancelled: nothing was changed") from error
             raise
 
-    def start(self, answer: Answer) -> None:
-        """Execute the steps until the cluster goes on by itself, and leave it at that. Raises as `events`, and what the
-        cluster refused until then."""
+    def start(self, answer: Answer) -> dict[Resource, LogctlError]:
+        """Execute the steps until the cluster goes on by itself, and leave it at that. Returns the cluster's refusals
+        until then; raises as `events` for any other failure."""
         events = self.events(answer)
-        refused: list[LogctlError] = []
-        for event in events:
-            if isinstance(event, ItemFailed):
-                refused.append(event.error)
-            elif isinstance(event, Progressed):
-                with suppress(StopIteration):
-                    events.throw(HandedOver())
-        if refused:
-            raise refused[0]
+        refused: dict[Resource, LogctlError] = {}
+        try:
+            for event in events:
+                if isinstance(event, ItemFailed):
+                    refused[event.resource] = event.error
+                elif isinstance(event, Progressed):
+                    with suppress(StopIteration):
+                        events.throw(HandedOver())
+        except LogctlError:
+            if not refused:
+                raise
+        return refused
 
     def cancel(self) -> None:
         """Stop as soon as possible."""

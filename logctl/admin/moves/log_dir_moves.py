@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition
 from logctl.admin.balance.planner import balance
-from logctl.admin.changes.executor import Event, Outcomes, Progressed
+from logctl.admin.changes.executor import Event, ItemFailed, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, Wants
 from logctl.admin.cluster.capabilities import need
@@ -186,6 +186,7 @@ def _moving(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) ->
     results = cluster.client.ask(cluster.address(broker), request, deadline).results
     codes = {(topic.topic_name, one.partition_index): one.error_code for topic in results for one in topic.partitions}
     refused = {place: refusal(f"cannot move {place_text(place)}", code) for place, code in codes.items() if code}
+    yield from (ItemFailed(_resource(place, broker), error) for place, error in refused.items())
     yield from _wait(cluster, broker, {place: wanted[place] for place in wanted if place not in refused}, deadline)
     return {_resource(place, broker): refused.get(place) for place in wanted}
 

@@ -21,6 +21,7 @@ from logctl.admin.moves.leftovers import open_claims
 from logctl.admin.moves.monitor import MoveMonitor, RunningMoves
 from logctl.admin.moves.move_listing import ListedProgress, ListedThrottle
 from logctl.admin.moves.reassignments import TargetReplicas, by_topic, partitions_now
+from logctl.admin.moves.replica_paths import replica_paths
 from logctl.admin.moves.throttles import replication_throttles, throttle_settings
 from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partitions import place_text
@@ -90,12 +91,13 @@ def _resting(
         raise failure
     sizes = leader_sizes(cluster, found, deadline.at_most(deadline.timeout_s / 3))
     arrived, waiting, differing = list[ReplicaMove](), list[ReplicaMove](), []
+    misplaced = {one.partition for one in replica_paths(cluster, targets, deadline) if one.current != one.wanted}
     for place, replicas, origin, _ in targets:
         now = found[place].replicas if place in found else ()
         # Both sets at once: its wave has begun or ended since the reassignments were listed.
         if now and (now == replicas or set(now) in (set(origin or now), {*origin, *replicas})):
             move = ReplicaMove(place, origin or now, replicas, cluster.leaders[place].node_id, sizes.get(place, 0))
-            (arrived if now == replicas else waiting).append(move)
+            (arrived if now == replicas and place not in misplaced else waiting).append(move)
         else:
             differing.append(place_text(place))
     return arrived, waiting, differing

@@ -22,18 +22,20 @@ _TITLE = "remove the throttles of replication"
 
 
 class RemoveThrottles(NamedTuple):
-    """Remove every replication throttle of the cluster."""
+    """Remove every throttle of the cluster; with `topics` only those of these and of single brokers."""
+
+    topics: tuple[str, ...] | None = None
 
     def check(self) -> None:
         """There is nothing to be wrong."""
 
     def resolve(self, session: Session) -> Operation:
         """The changes of settings on brokers and topics that have a throttle."""
-        metadata = session.cluster.refresh(session.deadline, None)
+        metadata = session.cluster.refresh(session.deadline, self.topics)
         topics = [topic.name for topic in metadata.topics if topic.name]
         found = replication_throttles(session.cluster, (), session.deadline)
         changes: list[ChangeSettings] = []
-        if found.every_broker:
+        if found.every_broker and self.topics is None:
             changes.append(ChangeSettings(ALL_BROKERS, dict.fromkeys(found.every_broker)))
         for entity, values in throttle_settings(session.cluster, metadata.brokers, topics, session.deadline).items():
             if present := [name for name, text in values.items() if text is not None]:

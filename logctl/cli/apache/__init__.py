@@ -6,5 +6,6 @@
     failures  errors as the scripts print them
     link      executables under Apache's names
 
-Every other module is one script: it reads its options, asks `admin`, and prints Apache's text. Only `link` loads Typer.
+The other modules are the scripts and their parts. A script reads its options, asks `admin`, and prints Apache's text.
+Only `link` loads Typer.
 """

@@ -3,31 +3,39 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from itertools import groupby
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.admin.access.acl_rules import (
+    CLUSTER_NAME,
+    OPERATIONS,
+    PrincipalsAndHosts,
+    Rule,
+    pattern_meant,
+    rules_for,
+    word_from,
+)
 from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
-from logctl.errors import LogctlError, UsageError
+from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.access.acl_rules import Rule
     from logctl.admin.contexts.session import Session
 
 PURPOSE = "This tool helps to manage acls on kafka."
 OPTIONS = """
 --add                             Add ACLs.
---allow-host <String>             From where it is allowed; anywhere by default. May be repeated, as those below.
+--allow-host <String>             Allow from this address or range; anywhere by default. May be repeated.
 --allow-principal <String>        Principal that is allowed: User:alice.
---bootstrap-controller <String>   Not there: name a broker.
+--bootstrap-controller <String>   Not supported: name a broker.
 --bootstrap-server <String>       A broker, as HOST:PORT. Required.
 --cluster                         On the cluster itself.
 --command-config <String>         File with properties of the client.
 --consumer                        What a member of a group needs, on --topic and --group.
 --delegation-token <String>       On this delegation token.
---deny-host <String>              From where it is denied; anywhere by default.
+--deny-host <String>              Deny from this address or range; anywhere by default.
 --deny-principal <String>         Principal that is denied.
 --force                           With --remove: do not ask.
 --group <String>                  On this group; * for every one.
@@ -46,10 +54,24 @@ OPTIONS = """
 """
 _ACTIONS: Final = ("list", "add", "remove")
 _RESOURCES: Final = {
-    "topic": "topic", "group": "group", "cluster": "cluster", "transactional-id": "transactional_id",
-    "delegation-token": "delegation_token", "user-principal": "user_principal",
+    "topic": "topic", "group": "group", "transactional-id": "transactional-id", "delegation-token": "delegation-token",
+    "user-principal": "user",
 }  # fmt: skip
-"""Option -> argument of the registered changes."""
+"""Option -> the type of the resources that it names."""
+_PRINCIPALS: Final = ("allow-principal", "deny-principal")
+_ROLES: Final = {
+    "producer": {"topic": ("write", "describe", "create"), "transactional-id": ("write", "describe")},
+    "consumer": {"topic": ("read", "describe"), "group": ("read",)},
+}
+
+
+class _Target(NamedTuple):
+    """A resource pattern of the command line, with the operations that are meant on it."""
+
+    type: str
+    name: str
+    pattern: str
+    operations: tuple[str, ...]
 
 
 def run(given: GivenOptions) -> int:
@@ -86,35 +108,78 @@ def _check(given: GivenOptions) -> None:
         )
     if "producer" in given and "topic" not in given:
         raise Misused("With --producer you must specify a --topic")
-    if "consumer" in given and not ("topic" in given and "group" in given):
+    is_misplaced = "producer" not in given and given.one_of(("cluster", "transactional-id"))
+    if "consumer" in given and (is_misplaced or not ("topic" in given and "group" in given)):
         raise Misused(
             "With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option "
             "should be specified."
         )
+    given.refuse("list", ("producer", "consumer", "allow-host", "deny-host", *_PRINCIPALS))
+    given.only_with(("principal",), "list")
+    given.only_with(("idempotent",), "producer")
+    given.warn_without(("force",), "remove")
+    given.warn_without(("operation",), "add", "remove")
     if "list" in given:
         return
-    if "add" in given and not given.one_of(("allow-principal", "deny-principal")):
+    if "add" in given and not given.one_of(_PRINCIPALS):
         raise Misused("You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.")
-    if not given.one_of(_RESOURCES):
+    given.only_with(("allow-host",), "allow-principal")
+    given.only_with(("deny-host",), "deny-principal")
+    given.only_with(("operation", "producer", "consumer"), *_PRINCIPALS)
+
+
+def _targets(given: GivenOptions) -> list[_Target]:
+    """Raises Misused where a change names no resource."""
+    pattern = word_from("pattern type", given.text("resource-pattern-type") or "literal")
+    named = [(kind, name.strip()) for option, kind in _RESOURCES.items() for name in given.texts(option)]
+    if "cluster" in given and pattern == "literal":
+        named.append(("cluster", CLUSTER_NAME))
+    elif "cluster" in given:
+        given.warnings.append(f"--cluster has no effect with --resource-pattern-type {pattern}")
+    if not named and "list" not in given:
         raise Misused(
             "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or "
             "--delegation-token <Delegation Token ID>"
         )
+    targets = [_Target(kind, name, pattern, _operations(given, kind)) for kind, name in named]
+    if "idempotent" in given:
+        targets.append(_Target("cluster", CLUSTER_NAME, "literal", ("idempotent-write",)))
+    used = [target for target in targets if target.operations]
+    for kind in sorted({target.type for target in targets} - {target.type for target in used}):
+        given.warnings.append(f"naming a {kind} has no effect with --{' --'.join(given.one_of(_ROLES))}")
+    return used
 
 
-def _resources(given: GivenOptions, names: Iterable[str]) -> dict[str, Any]:
-    found: dict[str, Any] = {_RESOURCES[name]: given.texts(name) for name in names if name != "cluster"}
-    return {**found, "cluster": True} if "cluster" in given and "cluster" in names else found
+def _operations(given: GivenOptions, resource_type: str) -> tuple[str, ...]:
+    if roles := given.one_of(_ROLES):
+        return tuple(operation for role in roles for operation in _ROLES[role].get(resource_type, ()))
+    return tuple(word_from("operation", name) for name in given.texts("operation")) or ("all",)
+
+
+def _rules(principals: PrincipalsAndHosts, target: _Target) -> list[Rule]:
+    """Raises Misused for an operation that the resource does not have."""
+    possible = ("all", *OPERATIONS[target.type])
+    for operation in target.operations:
+        if operation not in possible:
+            raise Misused(f"{operation} cannot be done to a {target.type}: only {', '.join(possible)}")
+    return rules_for(principals, [(target.type, target.name)], target.operations, target.pattern)
+
+
+def _principals_and_hosts(given: GivenOptions) -> PrincipalsAndHosts:
+    options = (*_PRINCIPALS, "allow-host", "deny-host")
+    return PrincipalsAndHosts(*(tuple(name.strip() for name in given.texts(option)) for option in options))
 
 
 # -- adding ------------------------------------------------------------------------------------------------------------
 
 
 def _add(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.access.acl_arguments import filter_of
+    from logctl.admin.access.acl_arguments import filter_of, principals_of
     from logctl.admin.access.acls import Grant, list_rules
 
-    rules = _rules(given)
+    principals, targets = principals_of(*_principals_and_hosts(given)), _targets(given)
+    pattern_meant([(target.type, target.name) for target in targets], given.text("resource-pattern-type"))
+    rules = sorted(dict.fromkeys(rule for target in targets for rule in _rules(principals, target)), key=_pattern)
     present = set(list_rules(session.cluster, filter_of(), session.deadline))
     for resource, group in groupby(rules, _pattern):
         of_resource = list(group)
@@ -128,40 +193,18 @@ def _add(session: Session, given: GivenOptions) -> None:
     carry_out(session, Grant(tuple(rules)), "logctl acl grant")
 
 
-def _rules(given: GivenOptions) -> list[Rule]:
-    """The rules to add, by resource. Raises Misused for what a resource does not allow."""
-    from logctl.admin.changes.registry import find
-
-    common = {
-        "principal": given.texts("allow-principal"), "deny_principal": given.texts("deny-principal"),
-        "host": given.texts("allow-host"), "deny_host": given.texts("deny-host"),
-        "pattern": given.text("resource-pattern-type"),
-    }  # fmt: skip
-    operations: list[Any] = []
-    if "producer" in given:
-        resources = {**_resources(given, ("topic", "transactional-id")), "idempotent": "idempotent" in given}
-        operations.append(find("acl", "preset producer").operation({**common, **resources}))
-    if "consumer" in given:
-        operations.append(find("acl", "preset consumer").operation({**common, **_resources(given, ("topic", "group"))}))
-    if not operations:
-        wanted = {**common, **_resources(given, _RESOURCES), "operation": given.texts("operation") or ["all"]}
-        operations.append(find("acl", "grant").operation(wanted))
-    try:
-        for operation in operations:
-            operation.check()
-    except UsageError as wrong:
-        if "cannot be done to a" in wrong.message:
-            raise Misused(f"{wrong.message}: {wrong.hint}") from None
-        raise
-    return sorted(dict.fromkeys(rule for operation in operations for rule in operation.rules), key=_pattern)
-
-
 # -- listing and removing ----------------------------------------------------------------------------------------------
 
 
 def _list(session: Session, given: GivenOptions) -> None:
-    for principal in given.texts("principal") or [""]:
-        rules = _matching(session, given, [principal] if principal else [])
+    from logctl.admin.access.acl_arguments import filter_of
+    from logctl.admin.access.acls import list_rules
+
+    resources = [(target.type, target.name) for target in _targets(given)]
+    pattern = given.text("resource-pattern-type") or ("literal" if resources else "any")
+    for principal in [name.strip() for name in given.texts("principal")] or [""]:
+        wanted = filter_of([principal] if principal else [], (), (), resources, pattern)
+        rules = list_rules(session.cluster, wanted, session.deadline)
         if principal:
             print(f"ACLs for principal `{principal}`")
         for resource, group in groupby(sorted(rules, key=_pattern), _pattern):
@@ -169,24 +212,20 @@ def _list(session: Session, given: GivenOptions) -> None:
             print(f"Current ACLs for resource `{resource}`:\n\t{entries}\n")
 
 
-def _matching(session: Session, given: GivenOptions, principals: Sequence[str]) -> list[Rule]:
-    from logctl.admin.access.acl_arguments import filter_of, resources_of
-    from logctl.admin.access.acls import list_rules
-
-    resources = resources_of(**_resources(given, _RESOURCES))
-    pattern = given.text("resource-pattern-type") or ("literal" if resources else "any")
-    wanted = filter_of(principals, (), (), resources, pattern)
-    return list_rules(session.cluster, wanted, session.deadline)
-
-
 def _remove(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.access.acls import RevokeRules
+    """Without principals every ACL of the resources goes."""
+    from logctl.admin.access.acl_arguments import filter_of
+    from logctl.admin.access.acls import RevokeRules, list_rules
 
-    denied, allowed = given.texts("deny-principal"), given.texts("allow-principal")
-    rules = _matching(session, given, [])
-    if allowed or denied:
-        meant = {(rule.principal, rule.host, rule.operation, rule.permission) for rule in _rules(given)}
-        rules = [rule for rule in rules if (rule.principal, rule.host, rule.operation, rule.permission) in meant]
+    filters = []
+    for target in _targets(given):
+        resources = [(target.type, target.name)]
+        filters += [
+            filter_of([rule.principal], [rule.host], [rule.operation], resources, target.pattern, rule.permission)
+            for rule in _rules(_principals_and_hosts(given), target)
+        ] or [filter_of(resources=resources, pattern=target.pattern)]
+    stored = list_rules(session.cluster, filter_of(), session.deadline)
+    rules = [rule for rule in stored if any(wanted.matches(rule) for wanted in filters)]
     if "force" not in given and not _confirmed(rules):
         return
     if rules:

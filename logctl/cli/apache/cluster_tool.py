@@ -15,19 +15,19 @@ if TYPE_CHECKING:
 
 PURPOSE = "usage: kafka-cluster {cluster-id,unregister,list-endpoints} --bootstrap-server HOST:PORT ..."
 OPTIONS = """
---bootstrap-controller <String>  Not there: name a broker.
---bootstrap-server <String>      A broker, as HOST:PORT. Required.
---command-config <String>        File with properties of the client.
---config <String>                The older name of --command-config.
---help                           Show this.
---id <Integer>                   With unregister: the id of the broker.
---include-fenced-brokers         With list-endpoints: brokers too that do not serve now.
---version                        Show the version.
+--bootstrap-controller, -C <String>      Not supported: name a broker.
+--bootstrap-server, -b <String>          A broker, as HOST:PORT. Required.
+--command-config, --config, -c <String>  File with properties of the client.
+--help, -h                               Show this.
+--id, -i <Integer>                       With unregister: the id of the broker.
+--include-fenced-brokers                 With list-endpoints: brokers too that do not serve now.
+--version                                Show the version.
 """
+COMMANDS = {"cluster-id": (), "unregister": ("id",), "list-endpoints": ("include-fenced-brokers",)}
 
 
 def run(given: GivenOptions) -> int:
-    if not given.plain or given.plain[0] not in ("cluster-id", "unregister", "list-endpoints"):
+    if not given.plain or given.plain[0] not in COMMANDS:
         raise Misused("kafka-cluster: error: a command is required")
     given.need("bootstrap-server")
     with connected(given, "describeCluster") as session:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import re
 import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -12,6 +14,7 @@ from logctl.cli.apache.session import carry_out, change, connected, topic_exists
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
+    from logctl.admin.access.users import Credential
     from logctl.admin.contexts.session import Session
 
 PURPOSE = (
@@ -23,7 +26,7 @@ OPTIONS = """
 --add-config-file <String>       File with settings, as name=value.
 --all                            With --describe: defaults too.
 --alter                          Change settings.
---bootstrap-controller <String>  Not there: name a broker.
+--bootstrap-controller <String>  Not supported: name a broker.
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
 --broker <String>                The broker with this id.
 --broker-defaults                What is set for all brokers.
@@ -63,6 +66,8 @@ _ARGUMENTS: Final = {
     "groups": "group",
 }  # fmt: skip
 """The other types -> the argument of `config set` that names them."""
+_OUTSIDE_BRACKETS: Final = r"(?![^\[\]]*\])"
+_CREDENTIAL: Final = re.compile(r"(?:iterations=(?P<iterations>-?[0-9]{1,9}),)?password=(?P<password>.+)")
 _FORM: Final = (
     'Invalid entity config: all configs to be added must be in the format "key=val" or  "key=[val1,val2]" to group '
     "values which contain commas."
@@ -97,6 +102,9 @@ def run(given: GivenOptions) -> int:
             )
     if "alter" in given:
         _check_change(given, entities)
+    given.refuse("describe", ("add-config", "delete-config"))
+    given.warn_without(("add-config-file",), "alter")
+    given.warn_without(("all",), "describe")
     try:
         with connected(given, "incrementalAlterConfigs" if "alter" in given else "describeConfigs") as session:
             if "alter" in given:
@@ -134,6 +142,8 @@ def entities_of(given: GivenOptions) -> list[ConfiguredEntity]:
     found: list[ConfiguredEntity] = []
     names: list[str] = []
     for option, value in given.pairs:
+        if value == "" and (option == "entity-name" or option in _FLAGS):
+            raise ScriptFailure(f"--{option} is empty; the default of all entities is named with --entity-default")
         if option == "entity-type":
             found.append(ConfiguredEntity(value or ""))
         elif option in ("entity-name", "entity-default"):
@@ -145,6 +155,18 @@ def entities_of(given: GivenOptions) -> list[ConfiguredEntity]:
             found.append(ConfiguredEntity(_DEFAULTS[option], ""))
     if not found:
         raise ScriptFailure("At least one entity type must be specified")
+    _check_types(found)
+    if given.one_of(("entity-type", "entity-name", "entity-default")) and given.one_of((*_FLAGS, *_DEFAULTS)):
+        raise ScriptFailure("--entity-{type,name,default} should not be used in conjunction with specific entity flags")
+    if len(names) > len(found):
+        raise ScriptFailure("An entity name must be specified for every entity type")
+    if "" in names and found[0].type not in _DEFAULTS.values():
+        raise ScriptFailure(f"--entity-default must not be specified with {found[0].type}")
+    unnamed = iter(names)
+    return [one if one.name is not None else one._replace(name=next(unnamed, None)) for one in found]
+
+
+def _check_types(found: Sequence[ConfiguredEntity]) -> None:
     for entity in found:
         if entity.type not in _TYPES:
             raise ScriptFailure(
@@ -155,8 +177,8 @@ def entities_of(given: GivenOptions) -> list[ConfiguredEntity]:
     if len(set(types)) < len(types):
         twice = ",".join(sorted({one for one in types if types.count(one) > 1}))
         raise ScriptFailure(f"Duplicate entity type(s) specified: {twice}")
-    unnamed = iter(names)
-    return [one if one.name is not None else one._replace(name=next(unnamed, None)) for one in found]
+    if len(types) > 1 and set(types) != {"users", "clients"}:
+        raise ScriptFailure("Only 'users' and 'clients' entity types may be specified together")
 
 
 # -- changing ----------------------------------------------------------------------------------------------------------
@@ -166,6 +188,8 @@ def _check_change(given: GivenOptions, entities: Sequence[ConfiguredEntity]) -> 
     if any(entity.name is None for entity in entities):
         types = ",".join(entity.type for entity in entities)
         raise ScriptFailure(f"An entity name must be specified with --alter of {types}")
+    if "add-config" in given and "add-config-file" in given:
+        raise ScriptFailure("Only one of --add-config or --add-config-file must be specified")
     if not given.one_of(("add-config", "add-config-file", "delete-config")):
         raise ScriptFailure(
             "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter"
@@ -175,6 +199,8 @@ def _check_change(given: GivenOptions, entities: Sequence[ConfiguredEntity]) -> 
 def _alter(session: Session, given: GivenOptions, entities: Sequence[ConfiguredEntity]) -> None:
     added = _added(given)
     deleted = [name.strip() for text in given.texts("delete-config") for name in text.split(",") if name.strip()]
+    if both := [name for name in deleted if name in added]:
+        raise ScriptFailure(f"{both[0]} cannot be both added and deleted")
     if entities[0].type in QUOTA_KINDS:
         _alter_limits(session, entities, added, deleted)
     else:
@@ -188,20 +214,22 @@ def _alter(session: Session, given: GivenOptions, entities: Sequence[ConfiguredE
 
 def _added(given: GivenOptions) -> dict[str, str]:
     """What --add-config and its file name. Raises ScriptFailure."""
-    from logctl.admin.configs.input import apache_pairs
+    from logctl.admin.configs.input import unbracketed
 
-    found: dict[str, str] = {}
-    for text in given.texts("add-config"):
-        for pair in apache_pairs(text):
-            name, equals, value = pair.partition("=")
-            if not equals:
-                raise ScriptFailure(_FORM)
-            found[name.strip()] = value
-    path = given.text("add-config-file")
+    path, text = given.text("add-config-file"), given.text("add-config")
     if path is not None:
         from logctl.files.properties import read
 
-        found.update({pair.name: pair.value for pair in read(path)})
+        return {pair.name: pair.value for pair in read(path)}
+    found: dict[str, str] = {}
+    for pair in () if text is None else re.split(f",{_OUTSIDE_BRACKETS}", text.rstrip(",")):
+        name, *values = map(str.strip, re.split(f"={_OUTSIDE_BRACKETS}", pair))
+        if len(values) != 1:
+            raise ScriptFailure(_FORM)
+        found[name] = unbracketed(values[0]).strip()
+        if set(found[name]) & set("[]"):
+            # Apache's script drops them, and so stores another password or pattern than was given.
+            raise ScriptFailure(f"The value of {name} has square brackets inside; give it with --add-config-file")
     return found
 
 
@@ -217,7 +245,7 @@ def _alter_settings(
     for name, value in settings.items():
         if not isinstance(value, str):
             _warn_of_secret(name)
-    arguments: dict[str, Any] = {"settings": settings, "delete_config": [one for one in deleted if one not in added]}
+    arguments: dict[str, Any] = {"settings": settings, "delete_config": deleted}
     if entity.name:
         arguments[_ARGUMENTS[entity.type]] = [entity.name]
     else:
@@ -236,25 +264,33 @@ def _alter_limits(
     from logctl.admin.access.quotas import LIMITS, ChangeQuota, subject_of
     from logctl.admin.access.users import MECHANISMS
 
-    unknown = [name for name in added if name not in LIMITS and name not in MECHANISMS]
-    if unknown:
-        allowed = "quota and SCRAM credential" if entities[0].type == "users" else "quota"
-        raise ScriptFailure(
-            f"Only {allowed} configs can be added for '{entities[0].type}' using --bootstrap-server. Unexpected config "
-            f"names: {','.join(unknown)}"
-        )
-    for name in MECHANISMS:
-        if name in added:
-            _set_password(session, entities[0].name or "", name, added[name])
-        elif name in deleted:
-            _delete_password(session, entities[0].name or "", name)
-    limits: dict[str, float | None] = {name: float(value) for name, value in added.items() if name in LIMITS}
-    taken = [name for name in deleted if name not in MECHANISMS]
-    if not (limits or taken):
+    known = (*LIMITS, *(MECHANISMS if [entity.type for entity in entities] == ["users"] else ()))
+    for verb, names in (("added", added), ("deleted", deleted)):
+        if unknown := [name for name in names if name not in known]:
+            allowed = "quota and SCRAM credential" if len(known) > len(LIMITS) else "quota"
+            raise ScriptFailure(
+                f"Only {allowed} configs can be {verb} for '{entities[0].type}' using --bootstrap-server. Unexpected "
+                f"config names: {','.join(unknown)}"
+            )
+    if MECHANISMS.keys() & {*added, *deleted}:
+        if LIMITS.keys() & {*added, *deleted}:
+            raise ScriptFailure(
+                "Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using "
+                "--bootstrap-server."
+            )
+        _alter_passwords(session, entities[0].name or "", added, deleted)
         return
+    limits = {name: _limit(name, text) for name, text in added.items()}
     subject = subject_of([(QUOTA_KINDS[entity.type], entity.name or None) for entity in entities])
-    _refuse_absent(session, subject.parts, taken)
-    carry_out(session, ChangeQuota(subject, {**dict.fromkeys(taken), **limits}), "logctl quota set")
+    _refuse_absent(session, subject.parts, deleted)
+    carry_out(session, ChangeQuota(subject, {**dict.fromkeys(deleted), **limits}), "logctl quota set")
+
+
+def _limit(name: str, text: str) -> float:
+    is_number = re.fullmatch(r"[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?", text)
+    if not is_number or math.isinf(float(text)):
+        raise ScriptFailure(f"Cannot parse quota configuration value for {name}: {text}")
+    return float(text)
 
 
 def _refuse_absent(session: Session, parts: Any, taken: Sequence[str]) -> None:
@@ -268,20 +304,34 @@ def _refuse_absent(session: Session, parts: Any, taken: Sequence[str]) -> None:
         raise ScriptFailure(f"Invalid config(s): {','.join(absent)}")
 
 
-def _set_password(session: Session, user: str, mechanism: str, text: str) -> None:
-    """`text`: 'iterations=8192,password=...'."""
-    from logctl.admin.access.users import AlterUser, CreateUser, Credential, Secret, list_users
+def _alter_passwords(session: Session, user: str, added: Mapping[str, str], deleted: Sequence[str]) -> None:
+    """All new passwords are checked before the first is set."""
+    from logctl.admin.access.users import AlterUser, CreateUser, list_users
 
-    given = dict(part.strip().partition("=")[::2] for part in text.split(","))
-    if not given.get("password"):
-        raise ScriptFailure(f"SCRAM credential password missing: {mechanism}")
-    _warn_of_secret("the password")
-    iterations = given.get("iterations", "4096")
-    if not iterations.isdecimal():
-        raise ScriptFailure(f'For input string: "{iterations}"')
-    credential = Credential(Secret(given["password"]), mechanism, int(iterations))
-    known = list_users(session.cluster, session.deadline, [user]).users
-    carry_out(session, (AlterUser if known else CreateUser)(user, credential), "logctl user alter")
+    if not user:
+        raise ScriptFailure("The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials")
+    credentials = [_credential(mechanism, text) for mechanism, text in added.items()]
+    for mechanism in dict.fromkeys(deleted):
+        _delete_password(session, user, mechanism)
+    for credential in credentials:
+        _warn_of_secret("the password")
+        known = list_users(session.cluster, session.deadline, [user]).users
+        carry_out(session, (AlterUser if known else CreateUser)(user, credential), "logctl user alter")
+
+
+def _credential(mechanism: str, text: str) -> Credential:
+    """`text`: 'iterations=8192,password=...'. The password is all that follows, commas and equals signs too."""
+    from logctl.admin.access.users import LEAST_ITERATIONS, Credential, Secret
+
+    found = _CREDENTIAL.fullmatch(text)
+    if found is None:
+        raise ScriptFailure(f"Invalid credential property {mechanism}: write [iterations=N,password=PASSWORD]")
+    if ",iterations=" in found["password"]:
+        warn("iterations= behind password= is part of the password, as for Apache's script; put it first")
+    iterations = LEAST_ITERATIONS if found["iterations"] in (None, "-1") else int(found["iterations"])
+    credential = Credential(Secret(found["password"]), mechanism, iterations)
+    credential.check()
+    return credential
 
 
 def _delete_password(session: Session, user: str, mechanism: str) -> None:

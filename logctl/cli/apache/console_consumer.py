@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import connected
+from logctl.cli.apache.session import client_properties, connected
+from logctl.cli.apache.topic_patterns import topic_pattern
 from logctl.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
@@ -25,7 +26,7 @@ OPTIONS = """
 --bootstrap-server <String>    A broker, as HOST:PORT. Required.
 --command-config <String>      File with properties of the client.
 --command-property <String>    A property of the client, as name=value. May be repeated.
---enable-systest-events        Not there: it is for Apache's own tests.
+--enable-systest-events        Not supported: it is for Apache's own tests.
 --formatter <String>           DefaultMessageFormatter or NoOpMessageFormatter.
 --formatter-config <String>    File with properties of the formatter.
 --formatter-property <String>  print.key=true, print.offset=true, key.separator=:, ... May be repeated.
@@ -39,7 +40,7 @@ OPTIONS = """
 --offset <String>              With --partition: earliest, latest or a number.
 --partition <Integer>          Only this partition.
 --property <String>            The older name of --formatter-property.
---skip-message-on-error        Not needed.
+--skip-message-on-error        Go on after a record that a deserializer cannot read.
 --timeout-ms <Long>            End when no record came for so long.
 --topic <String>               What to read.
 --value-deserializer <String>  As --key-deserializer.
@@ -68,7 +69,7 @@ def run(given: GivenOptions) -> int:
     code, counted = 0, [0]
     signal.signal(signal.SIGTERM, _end)
     try:
-        with connected(given) as session:
+        with connected(given, own=("group.id", "auto.offset.reset", "isolation.level")) as session:
             _consume(session, given, writer, counted)
     except (_Ended, KeyboardInterrupt) as ended:
         code = 143 if isinstance(ended, _Ended) else 130
@@ -94,9 +95,8 @@ def _check(given: GivenOptions) -> None:
     given.need("bootstrap-server")
     if len(given.one_of(("topic", "include"))) != 1:
         raise Misused("Exactly one of the following arguments is required: [topic], [include]")
-    for first, second in (("group", "partition"), ("from-beginning", "offset")):
-        if first in given and second in given:
-            raise Misused(f"Options {first} and {second} cannot be specified together.")
+    if "from-beginning" in given and "offset" in given:
+        raise Misused("Options from-beginning and offset cannot be specified together.")
     if "offset" in given and "partition" not in given:
         raise Misused("The partition is required when offset is specified.")
     if "partition" in given and "topic" not in given:
@@ -107,12 +107,37 @@ def _check(given: GivenOptions) -> None:
             f"The provided offset value '{offset}' is incorrect. Valid values are 'earliest', 'latest', or a "
             "non-negative long."
         )
-    level = given.text("isolation-level")
-    if level is not None and level not in _ISOLATION:
+    reset = client_properties(given).get("auto.offset.reset", "earliest")
+    if reset not in ("earliest", "latest"):
+        raise Misused(f"auto.offset.reset={reset}: logctl supports earliest and latest", with_options=False)
+    if reset != "earliest" and "from-beginning" in given:
+        raise Misused(f"Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}'")
+    if _group(given) is not None and "partition" in given:
+        raise Misused("Options group and partition cannot be specified together.")
+    level = _isolation(given)
+    if level not in _ISOLATION:
         raise ScriptFailure(
             f"Invalid value {level} for configuration isolation.level: String must be one of: {', '.join(_ISOLATION)}",
             "org.apache.kafka.common.config.ConfigException",
         )
+
+
+def _group(given: GivenOptions) -> str | None:
+    """Raises Misused where option and property differ."""
+    names = {given.text("group"), client_properties(given).get("group.id")} - {None}
+    if len(names) > 1:
+        raise Misused("The group ids of --group and of the property group.id do not match.")
+    return next(iter(names), None)
+
+
+def _isolation(given: GivenOptions) -> str:
+    return given.text("isolation-level") or client_properties(given).get("isolation.level", "read_uncommitted")
+
+
+def _limit(given: GivenOptions, name: str) -> int | None:
+    """A negative number means no limit."""
+    number = given.number(name)
+    return None if number is None or number < 0 else number
 
 
 # -- reading -----------------------------------------------------------------------------------------------------------
@@ -130,7 +155,7 @@ def _consume(session: Session, given: GivenOptions, writer: Writer, counted: lis
     if include := given.text("include"):
         options = options._replace(wants_topic=re.compile(include.replace(",", "|")).fullmatch)
     consumer = Consumer(session.cluster, topics, options)
-    close = _open(session, given.text("group"), consumer)
+    close = _open(session, _group(given), consumer)
     try:
         for event in consumer.read():
             if not isinstance(event, Delivered):
@@ -139,7 +164,7 @@ def _consume(session: Session, given: GivenOptions, writer: Writer, counted: lis
             sys.stdout.buffer.write(b"".join(writer(event.topic, event.partition, one) for one in event.records))
             sys.stdout.flush()
             counted[0] += len(event.records)
-        most = given.number("max-messages")
+        most = _limit(given, "max-messages")
         if "timeout-ms" in given and (most is None or counted[0] < most):
             _print_timeout()
     finally:
@@ -160,13 +185,13 @@ def _topics(session: Session, given: GivenOptions) -> list[str]:
     from logctl.admin.cluster.deadline import Deadline
 
     name, include = given.text("topic"), given.text("include")
-    limit_ms = given.number("timeout-ms")
+    limit_ms = _limit(given, "timeout-ms")
     deadline = Deadline(_FOREVER_S if limit_ms is None else limit_ms / 1000)
     while True:
         if name is not None:
             found = session.cluster.refresh(session.renewed().deadline, [name], create=True).topics
         else:
-            expression = re.compile((include or "").replace(",", "|"))
+            expression = topic_pattern(include or "")
             every = session.cluster.refresh(session.renewed().deadline, None).topics
             found = [one for one in every if not one.is_internal and expression.fullmatch(one.name)]
         there = [one.name for one in found if one.partitions]
@@ -178,13 +203,13 @@ def _topics(session: Session, given: GivenOptions) -> list[str]:
 def _consume_options(given: GivenOptions) -> ConsumeOptions:
     from logctl.admin.records.consumer import ConsumeOptions
 
-    partition, idle_ms = given.number("partition"), given.number("timeout-ms")
+    partition, idle_ms = given.number("partition"), _limit(given, "timeout-ms")
     return ConsumeOptions(
         _start(given),
         None,
         None if partition is None else (partition,),
-        given.number("max-messages"),
-        given.text("isolation-level") == "read_committed",
+        _limit(given, "max-messages"),
+        _isolation(given) == "read_committed",
         idle_s=None if idle_ms is None else idle_ms / 1000,
     )
 
@@ -195,6 +220,8 @@ def _start(given: GivenOptions) -> Position:
     offset = given.text("offset")
     if offset is not None and offset.isdecimal():
         return parse_position(offset)
+    if "partition" not in given:
+        offset = client_properties(given).get("auto.offset.reset")
     return BEGINNING if "from-beginning" in given or offset == "earliest" else END
 
 
@@ -240,7 +267,13 @@ def _writer(given: GivenOptions) -> Writer:
         return write
 
     def written(topic: str, partition: int, record: Any) -> bytes:
-        parts = {part: read(getattr(record, part)) for part, read in readers.items() if read is not None}
+        try:
+            parts = {part: read(getattr(record, part)) for part, read in readers.items() if read is not None}
+        except OperationFailed as error:
+            if "skip-message-on-error" not in given:
+                raise
+            print(f"ERROR Error processing message, skipping this message: {error.message}", file=sys.stderr)
+            return b""
         return write(topic, partition, record._replace(**parts))
 
     return written

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import connected
+from logctl.cli.apache.session import client_properties, connected
 from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -18,27 +18,27 @@ if TYPE_CHECKING:
 
 PURPOSE = "This tool helps to read data from standard input and publish it to Kafka."
 OPTIONS = """
---batch-size <Integer>                  Not needed, as all other sizes, numbers of attempts and times below.
+--batch-size <Integer>                  No effect: batches fill as input comes.
 --bootstrap-server <String>             A broker, as HOST:PORT. Required.
 --command-config <String>               File with properties of the client.
 --command-property <String>             A property of the client, as name=value. May be repeated.
 --compression-codec [String]            none, gzip, snappy, lz4 or zstd; gzip without a value.
 --help                                  Show this.
 --line-reader <String>                  Only LineMessageReader is there, which is the default.
---max-block-ms <Long>                   Not needed.
---max-memory-bytes <Long>               Not needed.
---max-partition-memory-bytes <Integer>  Not needed.
---message-send-max-retries <Integer>    Not needed.
---metadata-expiry-ms <Long>             Not needed.
+--max-block-ms <Long>                   No effect.
+--max-memory-bytes <Long>               No effect.
+--max-partition-memory-bytes <Integer>  No effect.
+--message-send-max-retries <Integer>    No effect.
+--metadata-expiry-ms <Long>             No effect.
 --property <String>                     The older name of --reader-property.
 --reader-config <String>                File with properties for reading lines.
 --reader-property <String>              parse.key=true, key.separator=:, parse.headers=true, null.marker=..., ...
 --request-required-acks <String>        Replicas that must have a record: 0, 1 or all, which is the default.
---request-timeout-ms <Integer>          Not needed.
---retry-backoff-ms <Long>               Not needed.
---socket-buffer-size <Integer>          Not needed.
---sync                                  Not needed: whatever was read is sent when the input pauses.
---timeout <Long>                        Not needed.
+--request-timeout-ms <Integer>          No effect.
+--retry-backoff-ms <Long>               No effect.
+--socket-buffer-size <Integer>          No effect.
+--sync                                  Wait for each record's acknowledgement, and fail at the first error.
+--timeout <Long>                        No effect.
 --topic <String>                        Where to write. Required.
 --version                               Show the version.
 """
@@ -57,9 +57,9 @@ def run(given: GivenOptions) -> int:
     for name in ("batch-size", "message-send-max-retries", "max-block-ms", "request-timeout-ms", "timeout"):
         given.number(name)
     given.announce_older_names(_OLDER_NAME, _LATER_NAMES)
-    reader, options = _reader(given), _options(given)
-    with connected(given) as session:
-        _produce(session, given.text("topic") or "", options, reader)
+    reader, options = _reader(given), produce_options(given)
+    with connected(given, own=("acks", "compression.type")) as session:
+        _produce(session, given.text("topic") or "", options, reader, "sync" in given)
     return 0
 
 
@@ -85,12 +85,14 @@ def _reader(given: GivenOptions) -> ConsoleReader:
     return console_reader(properties)
 
 
-def _options(given: GivenOptions) -> ProduceOptions:
+def produce_options(given: GivenOptions) -> ProduceOptions:
+    """Acknowledgements and compression, from options and properties. Raises ScriptFailure."""
     from logctl.admin.records.producer import ProduceOptions
 
-    properties = dict(text.partition("=")[::2] for text in given.texts("command-property"))
-    codec = given.text("compression-codec") or ("gzip" if "compression-codec" in given else "none")
-    codec = properties.get("compression.type", codec)
+    properties = client_properties(given)
+    codec = properties.get("compression.type", "none")
+    if "compression-codec" in given:
+        codec = given.text("compression-codec") or "gzip"
     if codec not in _CODECS:
         raise ScriptFailure(
             f"Invalid value {codec} for configuration compression.type: String must be one of: {', '.join(_CODECS)}",
@@ -105,7 +107,7 @@ def _options(given: GivenOptions) -> ProduceOptions:
     return ProduceOptions(_ACKS[acks], codec, 120.0)
 
 
-def _produce(session: Session, topic: str, options: ProduceOptions, reader: ConsoleReader) -> None:
+def _produce(session: Session, topic: str, options: ProduceOptions, reader: ConsoleReader, is_sync: bool) -> None:
     from logctl.admin.records.producer import Producer
     from logctl.cli.record import input as intake
     from logctl.cli.shell.confirm import check_allowed
@@ -128,6 +130,10 @@ def _produce(session: Session, topic: str, options: ProduceOptions, reader: Cons
                     wrong = _unreadable(line, number)
                     break
                 producer.add(record.record, number)
+                if is_sync:
+                    producer.flush()
+                    for reason in producer.tally.failures:
+                        raise ScriptFailure(str(reason), "java.util.concurrent.ExecutionException")
             if wrong is not None:
                 break
         producer.flush()

@@ -53,6 +53,9 @@ OPTIONS = """
 --version                    Show the version.
 """
 ACTIONS: Final = ("list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex")
+RESET_TARGETS: Final = (
+    "shift-by", "to-offset", "to-earliest", "to-current", "to-latest", "by-duration", "to-datetime", "from-file"
+)  # fmt: skip
 STATES: Final = (
     "Reconciling", "Empty", "CompletingRebalance", "Stable", "Assigning", "PreparingRebalance", "Dead"
 )  # fmt: skip
@@ -102,6 +105,17 @@ def _check(given: GivenOptions) -> None:
         raise Misused(f"Command must include exactly one action: {', '.join(f'--{one}' for one in ACTIONS)}")
     if "describe" in given and len(given.one_of(("members", "offsets", "state"))) > 1:
         raise Misused("Option [describe] takes at most one of these options: [members], [offsets], [state]")
+    if "describe" in given and given.text("state") is not None:
+        raise Misused("Option [describe] does not take a value for [state]")
+    given.refuse("group", ("all-groups",))
+    given.refuse("topic", ("list", "describe", "delete", "all-topics"))
+    given.refuse("dry-run", ("delete", "delete-offsets"))
+    given.refuse("delete", ("state", "type"))
+    given.warn_without((*RESET_TARGETS, "dry-run", "execute", "export", "all-topics"), "reset-offsets")
+    given.warn_without(("members", "offsets", "verbose"), "describe")
+    given.warn_without(("state",), "list", "describe")
+    given.warn_without(("type",), "list")
+    given.warn_without(("group",), "describe", "delete", "reset-offsets", "delete-offsets")
 
 
 def _validate(expression: str) -> int:

@@ -7,7 +7,7 @@ import time
 from datetime import datetime
 from typing import Final
 
-from logctl.cli.apache.failures import ScriptFailure, sentence
+from logctl.cli.apache.failures import sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import connected
 from logctl.errors import LogctlError
@@ -17,23 +17,22 @@ OPTIONS = """
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
 --command-config <String>        File with properties of the client.
 --command-property <String>      A property of the client, as name=value. May be repeated.
---date-format <String>           Not there.
---fetch-size <Integer>           Not needed.
---from-latest                    Not there: partitions are read from their beginning.
---group <String>                 Not needed: no group is joined.
+--date-format <String>           Not supported.
+--fetch-size <Integer>           No effect.
+--from-latest                    Not supported: partitions are read from their beginning.
+--group <String>                 No effect: no group is joined.
 --help                           Show this.
 --hide-header                    Leave out the titles.
---include <String>               Not there.
+--include <String>               Not supported.
 --num-records <Long>             How many records. Required.
---print-metrics                  Not there.
---reporting-interval <Long>      Not needed.
---show-detailed-stats            Not there.
---socket-buffer-size <Integer>   Not needed.
+--print-metrics                  Not supported.
+--reporting-interval <Long>      No effect.
+--show-detailed-stats            Not supported.
+--socket-buffer-size <Integer>   No effect.
 --timeout <Long>                 Milliseconds to wait for a record; 10000 by default.
 --topic <String>                 What to read. Required.
 --version                        Show the version.
 """
-_NOT_THERE: Final = ("date-format", "from-latest", "include", "print-metrics", "show-detailed-stats")
 _TITLES: Final = (
     "start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, "
     "fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec"
@@ -42,8 +41,6 @@ _MB: Final = 1024 * 1024
 
 
 def run(given: GivenOptions) -> int:
-    for name in given.one_of(_NOT_THERE):
-        raise ScriptFailure(f"kafka-consumer-perf-test.sh --{name}: logctl has no replacement for this option")
     if "topic" not in given:
         raise Misused("Exactly one of the following arguments is required: [topic], [include]")
     given.need("num-records", "bootstrap-server")

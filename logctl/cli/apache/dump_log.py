@@ -29,10 +29,10 @@ OPTIONS = """
 --index-sanity-check            Of indexes: only the check that a broker makes at its start.
 --key-decoder-class [String]    Only Apache's StringDecoder is there, the default.
 --max-bytes <Integer>           Stop after so many bytes of a log.
---max-message-size <Integer>    Not needed: batches of any size are read.
+--max-message-size <Integer>    No effect: batches of any size are read.
 --offsets-decoder               Show records of __consumer_offsets.
 --print-data-log                Show keys and values.
---remote-log-metadata-decoder   Not there.
+--remote-log-metadata-decoder   Not supported.
 --share-group-state-decoder     Show records of __share_group_state.
 --skip-record-metadata          Of each record show only key and value.
 --transaction-log-decoder       Show records of __transaction_state.
@@ -50,8 +50,6 @@ _INT_MAX: Final = 2**31 - 1
 
 def run(given: GivenOptions) -> int:
     given.need("files")
-    if "remote-log-metadata-decoder" in given:
-        raise Misused("--remote-log-metadata-decoder: logctl has no replacement for this option", with_options=False)
     for option in _DECODER_CLASSES:
         if not (given.text(option) or "StringDecoder").endswith("StringDecoder"):
             raise Misused(f"--{option} {given.text(option)}: Java classes cannot be loaded here", with_options=False)

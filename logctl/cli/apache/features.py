@@ -16,17 +16,25 @@ if TYPE_CHECKING:
 PURPOSE = """This tool manages feature flags in Kafka.
 usage: kafka-features --bootstrap-server HOST:PORT {describe,upgrade,downgrade,disable,version-mapping} ..."""
 OPTIONS = """
---bootstrap-controller <String>  Not there: name a broker.
+--bootstrap-controller <String>  Not supported: name a broker.
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
 --command-config <String>        File with properties of the client.
 --dry-run                        Only check whether it can be done.
 --feature <String>               A feature with its level: group.version=1. May be repeated.
---help                           Show this.
+--help, -h                       Show this.
 --metadata <String>              The older way to name a level of metadata.version.
+--node-id <Integer>              Not supported: `logctl node describe` shows the levels that a node supports.
 --release-version <String>       The levels of this release: 4.3.
 --unsafe                         With downgrade and disable: even if something is lost by it.
 --version                        Show the version.
 """
+COMMANDS: Final = {
+    "describe": ("node-id",),
+    "upgrade": ("metadata", "release-version", "feature", "dry-run"),
+    "downgrade": ("metadata", "release-version", "feature", "unsafe", "dry-run"),
+    "disable": ("feature", "unsafe", "dry-run"),
+    "version-mapping": ("release-version",),
+}
 _VERBS: Final = {"upgrade": "upgraded to", "downgrade": "downgraded to", "disable": "disabled"}
 _ORDER: Final = (
     "metadata.version", "kraft.version", "transaction.version", "group.version", "eligible.leader.replicas.version",
@@ -91,12 +99,7 @@ def _change(session: Session, given: GivenOptions, verb: str) -> int:
     outcome = f"{'can be' if dry else 'was'} {_VERBS[verb]}"
     try:
         for operation in _operations(given, verb, levels):
-            if dry:
-                from logctl.admin.changes.runner import plan_change
-
-                plan_change(session, operation).rehearse()
-            else:
-                carry_out(session, operation, f"logctl cluster feature-{verb}")
+            carry_out(session, operation, f"logctl cluster feature-{verb}", dry=dry)
     except LogctlError as error:
         for name, level in levels.items():
             print(f"Could not {verb} {name}{'' if verb == 'disable' else f' to {level}'}. {sentence(error)}")
@@ -111,17 +114,21 @@ def _levels(given: GivenOptions, verb: str) -> dict[str, int]:
     from logctl.admin.nodes.features import levels_of_release, metadata_level
 
     release, metadata = given.text("release-version"), given.text("metadata")
-    if metadata is not None:
-        print(" `metadata` flag is deprecated and may be removed in a future release.")
-        return {_ORDER[0]: metadata_level(metadata)}
     if release is not None:
+        given.refuse("release-version", ("metadata", "feature"))
         return levels_of_release(release)
     found = {}
+    if metadata is not None:
+        print(" `metadata` flag is deprecated and may be removed in a future release.")
+        found[_ORDER[0]] = metadata_level(metadata)
     for text in given.texts("feature"):
-        name, equals, level = text.partition("=")
-        if verb != "disable" and not (equals and level.strip().isdecimal()):
-            raise ScriptFailure(f"Can't parse feature=level string {text}: equals sign not found.")
-        found[name.strip()] = int(level or 0)
+        name, equals, level = (text, "=", "0") if verb == "disable" else map(str.strip, text.partition("="))
+        if not (level.isdecimal() and len(level) < 5):
+            cause = f"unable to parse {level} as a short" if equals else "equals sign not found"
+            raise ScriptFailure(f"Can't parse feature=level string {text}: {cause}.")
+        if name in found:
+            raise ScriptFailure(f"Feature {name} was specified more than once.")
+        found[name] = int(level)
     if not found:
         raise Misused(f"You must specify at least one feature to {verb}")
     return found

@@ -10,6 +10,7 @@ from typing import Final
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import GivenOptions
 from logctl.cli.apache.session import connected
+from logctl.cli.apache.topic_patterns import topic_pattern
 from logctl.errors import LogctlError
 
 PURPOSE = "An interactive shell for getting topic-partition offsets."
@@ -67,7 +68,7 @@ def failed(error: LogctlError) -> int:
 def _time(text: str) -> int:
     if text in _TIMES:
         return _TIMES[text]
-    if not re.fullmatch(r"-?[0-9]+", text):
+    if not re.fullmatch(r"-?[0-9]{1,19}", text) or not -(2**63) <= int(text) < 2**63:
         raise ScriptFailure(
             f"Malformed time argument {text}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or "
             "earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp"
@@ -88,15 +89,8 @@ def _filter(given: GivenOptions) -> Chooses:
             f"--partitions expects a comma separated list of numeric partition ids, but received: {numbers}"
         )
     wanted = None if numbers is None else {int(number) for number in numbers.split(",")}
-    expression = _expression(names or ".*")
+    expression = topic_pattern(names or ".*")
     return lambda topic, number: bool(expression.fullmatch(topic)) and (wanted is None or number in wanted)
-
-
-def _expression(text: str) -> re.Pattern[str]:
-    try:
-        return re.compile(text.strip().replace(",", "|"))
-    except re.error:
-        raise ScriptFailure(f"{text} is an invalid regex.") from None
 
 
 def _range(text: str) -> Chooses:
@@ -105,7 +99,7 @@ def _range(text: str) -> Chooses:
     if found is None:
         raise ScriptFailure(f"Invalid rule specification: {text}")
     name, first, last = found.groups()
-    expression = _expression(name or ".*")
+    expression = topic_pattern(name or ".*")
     if last is None:
         return lambda topic, number: bool(expression.fullmatch(topic)) and first in (None, "", str(number))
     low, high = int(first or 0), int(last) if last else sys.maxsize

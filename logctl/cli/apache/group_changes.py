@@ -6,7 +6,7 @@ import sys
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.cli.apache.consumer_groups import consumer_groups, row
+from logctl.cli.apache.consumer_groups import RESET_TARGETS, consumer_groups, row
 from logctl.cli.apache.failures import ScriptFailure, java_class, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, change
@@ -18,9 +18,6 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.groups.reset import ResetGroups
 
-_TARGETS: Final = (
-    "shift-by", "to-offset", "to-earliest", "to-current", "to-latest", "by-duration", "to-datetime", "from-file"
-)  # fmt: skip
 _NO_ACTION: Final = (
     "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require "
     "either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are "
@@ -85,12 +82,12 @@ def _check_reset(given: GivenOptions) -> None:
         print(_NO_ACTION, file=sys.stderr)
     if "execute" in given and "dry-run" in given:
         raise Misused("Option [reset-offsets] only accepts one of [execute], [dry-run]")
-    targets = given.one_of(_TARGETS)
+    targets = given.one_of(RESET_TARGETS)
     if not targets:
-        known = ", ".join(f"[{one}]" for one in _TARGETS)
+        known = ", ".join(f"[{one}]" for one in RESET_TARGETS)
         raise Misused(f"Option '[reset-offsets]' requires one of the following scenarios: [{known}]")
     for target in targets:
-        given.refuse(target, [other for other in _TARGETS if other != target])
+        given.refuse(target, [other for other in RESET_TARGETS if other != target])
     if not given.one_of(("all-topics", "topic", "from-file")):
         raise Misused("One of the reset scopes should be defined: --all-topics, --topic.")
 
@@ -171,7 +168,7 @@ def _export(moved: Mapping[str, Mapping[Place, int]]) -> None:
 def _delete_offsets(session: Session, given: GivenOptions) -> None:
     from logctl.admin.groups.reset import parse_scope
 
-    [name, *_] = given.texts("group")
+    name = given.text("group") or ""
     scope = parse_scope(given.texts("topic"))
     state = _state_of(session, name)
     if state is None:
@@ -185,8 +182,10 @@ def _delete_offsets(session: Session, given: GivenOptions) -> None:
         for number in there if numbers is None else numbers:
             read = f"{topic}-{number}" in state["reads"]
             rows.append((topic, number, _STILL_READ if read else "Successful" if number in there else _NOT_HOSTED))
-    if all(status == "Successful" for _, _, status in rows):
-        change(session, "group delete-offsets", {"group": name, "topic": given.texts("topic")})
+    deletable = [f"{topic}:{number}" for topic, number, status in rows if status == "Successful"]
+    if deletable:
+        change(session, "group delete-offsets", {"group": name, "topic": deletable})
+    if len(deletable) == len(rows):
         print(f"Request succeeded for deleting offsets from group {name}.\n")
     else:
         print("\nError: Encountered some partition-level error, see the follow-up details.\n")

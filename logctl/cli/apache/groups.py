@@ -30,6 +30,7 @@ def run(given: GivenOptions) -> int:
     if "list" not in given:
         raise Misused("Command must include exactly one action: --list.")
     given.need("bootstrap-server")
+    given.refuse("consumer", ("group-type", "protocol", "share", "streams"))
     kind = given.text("group-type")
     if kind is not None and kind.lower() not in _TYPES:
         raise ScriptFailure("--group-type must be a valid group type.")

@@ -69,6 +69,7 @@ def _check(given: GivenOptions) -> str:
         raise ScriptFailure(f"One and only one of the following options is required: {', '.join(_SCOPES)}", _REFUSED)
     if "topic" in given and "partition" not in given:
         raise ScriptFailure("Missing required option(s): partition", _REFUSED)
+    given.only_with(("partition",), "topic")
     return kind
 
 

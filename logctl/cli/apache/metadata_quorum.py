@@ -21,18 +21,24 @@ if TYPE_CHECKING:
 PURPOSE = """This tool describes kraft metadata quorum status.
 usage: kafka-metadata-quorum --bootstrap-server HOST:PORT {describe,add-controller,remove-controller} ..."""
 OPTIONS = """
---bootstrap-controller <String>     Not there: name a broker.
---bootstrap-server <String>         A broker, as HOST:PORT. Required.
---command-config <String>           File with properties of the client; with add-controller those of the new controller.
---controller-directory-id <String>  With remove-controller: the id of its log directory.
---controller-id <Integer>           With remove-controller: the id of the node.
---dry-run                           With add-controller and remove-controller: change nothing.
---help                              Show this.
---human-readable                    With --replication: how long ago instead of times.
---replication                       With describe: how far each node is.
---status                            With describe: leader, voters and observers.
---version                           Show the version.
+--bootstrap-controller <String>         Not supported: name a broker.
+--bootstrap-server <String>             A broker, as HOST:PORT. Required.
+--command-config <String>               The client's properties; with add-controller the new controller's.
+--controller-directory-id, -d <String>  With remove-controller: the id of its log directory.
+--controller-id, -i <Integer>           With remove-controller: the id of the node.
+--dry-run                               With add-controller and remove-controller: change nothing.
+--help, -h                              Show this.
+--human-readable                        With --replication: how long ago instead of times.
+--replication                           With describe: how far each node is.
+--status                                With describe: leader, voters and observers.
+--unregister                            Not supported: `logctl node decommission` unregisters a node.
+--version                               Show the version.
 """
+COMMANDS: Final = {
+    "describe": ("status", "replication", "human-readable"),
+    "add-controller": ("dry-run",),
+    "remove-controller": ("controller-id", "controller-directory-id", "dry-run", "unregister"),
+}
 _NO_DIRECTORY: Final = "A" * 22
 
 
@@ -40,21 +46,25 @@ def run(given: GivenOptions) -> int:
     if not given.plain:
         raise Misused("kafka-metadata-quorum: error: too few arguments")
     verb = given.plain[0]
-    if verb not in ("describe", "add-controller", "remove-controller"):
+    if verb not in COMMANDS:
         raise Misused(f"kafka-metadata-quorum: error: invalid choice: '{verb}'")
     given.need("bootstrap-server")
     if verb == "describe" and len(given.one_of(("status", "replication"))) != 1:
         raise ScriptFailure("One of --status or --replication must be specified with describe sub-command")
+    given.only_with(("human-readable",), "replication")
+    given.need(*{"add-controller": ["command-config"], "remove-controller": ["controller-id"]}.get(verb, ()))
+    dry = "dry-run" in given
     with connected(given, "describeMetadataQuorum") as session:
         if verb == "describe":
             _describe(session, given)
         elif verb == "add-controller":
-            change(session, "cluster quorum-add", {"config": given.text("command-config")})
-            print("Added controller")
+            change(session, "cluster quorum-add", {"config": given.text("command-config")}, dry=dry)
+            print("DRY RUN of adding controller" if dry else "Added controller")
         else:
             node, directory = given.number("controller-id"), given.text("controller-directory-id")
-            change(session, "cluster quorum-remove", {"node": node, "directory_id": directory})
-            print(f"Removed KRaft controller {node} with directory id {directory}")
+            change(session, "cluster quorum-remove", {"node": node, "directory_id": directory}, dry=dry)
+            outcome = "DRY RUN of removing" if dry else "Removed"
+            print(f"{outcome} KRaft controller {node} with directory id {directory}")
     return 0
 
 

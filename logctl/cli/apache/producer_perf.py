@@ -6,69 +6,67 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.cli.apache.console_producer import produce_options
 from logctl.cli.apache.failures import ScriptFailure, sentence
-from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import connected
+from logctl.cli.apache.options import Commands, GivenOptions, Misused
+from logctl.cli.apache.session import client_properties, connected
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.records.perf import PerfResult
+    from logctl.admin.records.perf import Load, PerfResult
     from logctl.admin.records.producer import ProduceOptions
 
 PURPOSE = "This tool is used to verify the producer performance."
 OPTIONS = """
---bootstrap-server <String>        A broker, as HOST:PORT; or bootstrap.servers among the properties.
---command-config <String>          File with properties of the client.
---command-property <String>        Properties: acks=1 compression.type=lz4 batch.size=32768. Several may follow.
---help                             Show this.
---num-records <Long>               How many records. Required.
---payload-delimiter <String>       Not there, as all of --payload-file, --payload-monotonic and --transactional-id.
---payload-file <String>            Not there.
---payload-monotonic                Not there.
---print-metrics                    Not there.
---producer-props <String>          The older name of --command-property.
---record-size <Integer>            Bytes of each record. Required.
---reporting-interval <Long>        Milliseconds between two lines of progress; 5000 by default.
---throughput <String>              Records a second; -1 for as many as can be. Required.
---topic <String>                   Where to write. Required.
---transaction-duration-ms <Long>   Not there.
---transactional-id <String>        Not there.
---version                          Show the version.
---warmup-records <Long>            Not there.
+--bootstrap-server <String>       A broker, as HOST:PORT; or bootstrap.servers among the properties.
+--command-config <String>         File with properties of the client.
+--command-property <String>       Properties: acks=1 compression.type=lz4 batch.size=32768. Several may follow.
+--help, -h                        Show this.
+--num-records <Long>              How many records. Required.
+--payload-delimiter <String>      No effect: it belongs to --payload-file.
+--payload-file <String>           Not supported.
+--payload-monotonic               Not supported.
+--print-metrics                   Not supported.
+--producer-props <String>         The older name of --command-property.
+--record-size <Integer>           Bytes of each record. Required.
+--reporting-interval <Long>       Milliseconds between two lines of progress; 5000 by default.
+--throughput <String>             Records a second; -1 for as many as can be. Required.
+--topic <String>                  Where to write. Required.
+--transaction-duration-ms <Long>  Not supported.
+--transactional-id <String>       Not supported.
+--version                         Show the version.
+--warmup-records <Long>           Not supported.
 """
-_NOT_THERE: Final = (
-    "payload-file", "payload-monotonic", "print-metrics", "transactional-id", "transaction-duration-ms",
-    "warmup-records",
-)  # fmt: skip
+COMMANDS: Final[Commands] = {}
+TAKES_WORDS: Final = True
 _OLDER_NAME: Final = (
     "Option --producer-props has been deprecated and will be removed in a future version. Use --command-property "
     "instead."
 )
+_TUNING: Final = ("linger.ms", "buffer.memory")
+_RECORD_MAX_BYTES: Final = 1 << 30
 MB: Final = 1024 * 1024
 
 
 def run(given: GivenOptions) -> int:
-    for name in given.one_of(_NOT_THERE):
-        raise ScriptFailure(f"kafka-producer-perf-test.sh --{name}: logctl has no replacement for this option")
     for name in ("topic", "num-records", "throughput", "record-size"):
         if name not in given:
             raise Misused(f"kafka-producer-perf-test: error: argument --{name} is required")
     if "producer-props" in given:
         print(_OLDER_NAME)
-    texts = [*given.texts("producer-props"), *given.texts("command-property"), *given.plain]
-    properties = dict(text.partition("=")[::2] for text in texts)
-    with connected(with_properties(given, texts)) as session:
-        from logctl.admin.records.perf import Load, produce_load
+    client = _with_properties(given)
+    load, options = _load(given), _options(client)
+    given.warnings += [f"{name} has no effect in logctl" for name in _TUNING if name in client_properties(client)]
+    with connected(client, own=("acks", "compression.type", "batch.size", *_TUNING)) as session:
+        from logctl.admin.records.perf import produce_load
         from logctl.admin.records.producer import Producer
         from logctl.cli.shell.confirm import check_allowed
 
         topic = given.text("topic") or ""
         check_allowed(session, "record.perf", f"write records to topic {topic}")
-        rate = float(given.text("throughput") or -1)
-        load = Load(given.number("num-records"), given.number("record-size") or 0, rate if rate > 0 else None, None)
 
         def make(done: Any) -> Producer:
-            producer = Producer(session.cluster, topic, _options(properties), lambda: int(time.time() * 1000), done)
+            producer = Producer(session.cluster, topic, options, lambda: int(time.time() * 1000), done)
             producer.open(session.deadline)
             return producer
 
@@ -77,17 +75,28 @@ def run(given: GivenOptions) -> int:
     return 0
 
 
-def with_properties(given: GivenOptions, texts: list[str]) -> GivenOptions:
-    """The options with an address and further properties of the client that stand among `texts`."""
-    known = ("bootstrap.servers", "acks", "compression.type", "batch.size", "linger.ms", "buffer.memory")
-    pairs = [pair for pair in given.pairs if pair[0] not in ("command-property", "producer-props")]
-    address = [text.partition("=")[2] for text in texts if text.startswith("bootstrap.servers=")]
-    if address and "bootstrap-server" not in given:
-        pairs.append(("bootstrap-server", address[-1]))
-    elif "bootstrap-server" not in given and "command-config" not in given:
+def _load(given: GivenOptions) -> Load:
+    """Raises ScriptFailure."""
+    from logctl.admin.records.perf import Load
+
+    count, size_bytes = given.number("num-records") or 0, given.number("record-size") or 0
+    if count <= 0 or not 0 <= size_bytes <= _RECORD_MAX_BYTES:
+        raise ScriptFailure("--num-records must be greater than zero, and --record-size between 0 and 1 GiB")
+    try:
+        rate = float(given.text("throughput") or "")
+    except ValueError:
+        raise ScriptFailure(f"argument --throughput: '{given.text('throughput')}' is not a number") from None
+    return Load(count, size_bytes, rate if 0 < rate < float("inf") else None, None)
+
+
+def _with_properties(given: GivenOptions) -> GivenOptions:
+    """The options with each property as a --command-property of its own: this script takes several behind one."""
+    texts = [*given.texts("producer-props"), *given.texts("command-property"), *given.plain]
+    has_address = any(text.startswith("bootstrap.servers=") for text in texts)
+    if not has_address and not given.one_of(("bootstrap-server", "command-config")):
         raise Misused("At least one of --bootstrap-server, --command-property or --command-config must be specified.")
-    pairs += [("command-property", text) for text in texts if text.partition("=")[0] not in known]
-    return GivenOptions(given.words, pairs, (), {})
+    pairs = [pair for pair in given.pairs if pair[0] not in ("command-property", "producer-props")]
+    return GivenOptions(given.words, pairs + [("command-property", text) for text in texts], (), {}, last_wins=True)
 
 
 def failed(error: LogctlError) -> int:
@@ -95,13 +104,14 @@ def failed(error: LogctlError) -> int:
     return 1
 
 
-def _options(properties: dict[str, str]) -> ProduceOptions:
-    from logctl.admin.records.producer import BATCH_BYTES, ProduceOptions
+def _options(given: GivenOptions) -> ProduceOptions:
+    """Raises ScriptFailure."""
+    from logctl.admin.records.producer import BATCH_BYTES
 
-    acks = {"0": 0, "1": 1}.get(properties.get("acks", "all"), -1)
-    size = properties.get("batch.size", "")
-    batch_bytes = max(1, int(size)) if size.isdecimal() else BATCH_BYTES
-    return ProduceOptions(acks, properties.get("compression.type", "none"), batch_bytes=batch_bytes)
+    size = client_properties(given).get("batch.size", str(BATCH_BYTES))
+    if not size.isdecimal():
+        raise ScriptFailure(f"Invalid value {size} for configuration batch.size: Not a number of type INT")
+    return produce_options(given)._replace(batch_bytes=max(1, int(size)))
 
 
 class _Progress:

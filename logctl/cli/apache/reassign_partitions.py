@@ -6,10 +6,11 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.cli.apache import replica_directories
 from logctl.cli.apache.delete_records import text_of
 from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
-from logctl.cli.apache.session import carry_out, change, connected
+from logctl.cli.apache.session import carry_out, connected
 from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 PURPOSE = "This tool helps to move topic partitions between replicas."
 OPTIONS = """
 --additional                               With --execute: also while other partitions are moving.
---bootstrap-controller <String>            Not there: name a broker.
+--bootstrap-controller <String>            Not supported: name a broker.
 --bootstrap-server <String>                A broker, as HOST:PORT. Required.
 --broker-list <String>                     With --generate: the brokers to use: 1,2,3.
 --cancel                                   Cancel the reassignments of a file.
@@ -33,9 +34,9 @@ OPTIONS = """
 --list                                     List the partitions that are moving.
 --preserve-throttles                       With --verify and --cancel: leave throttles as they are.
 --reassignment-json-file <String>          Partitions with their replicas.
---replica-alter-log-dirs-throttle <Long>   Not needed: replicas are not moved between directories here.
+--replica-alter-log-dirs-throttle <Long>   With --execute: bytes a second between the directories of a broker.
 --throttle <Long>                          With --execute: bytes a second that each broker may send and take for it.
---timeout <Long>                           Time limit in milliseconds; 10000 by default.
+--timeout <Long>                           Milliseconds for moves between directories to begin; 10000 by default.
 --topics-to-move-json-file <String>        With --generate: the topics.
 --verify                                   Show how far the reassignments of a file are; at the end, remove throttles.
 --version                                  Show the version.
@@ -45,6 +46,14 @@ _NEEDED: Final = {
     "generate": ("topics-to-move-json-file", "broker-list"), "execute": ("reassignment-json-file",),
     "verify": ("reassignment-json-file",), "cancel": ("reassignment-json-file",), "list": (),
 }  # fmt: skip
+_OPTIONAL: Final = {
+    "generate": ("disable-rack-aware",),
+    "execute": (
+        "additional", "throttle", "replica-alter-log-dirs-throttle", "timeout", "disallow-replication-factor-change"
+    ),
+    "verify": ("preserve-throttles",), "cancel": ("preserve-throttles", "timeout"), "list": (),
+}  # fmt: skip
+_TERSE: Final = "org.apache.kafka.tools.TerseException"
 _BUSY: Final = (
     "Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a "
     "new partition assignment in addition to the existing one. The --additional flag can also be used to change the "
@@ -60,12 +69,19 @@ def run(given: GivenOptions) -> int:
     if "bootstrap-server" not in given:
         raise Misused("Please specify --bootstrap-server")
     given.need(*_NEEDED[actions[0]])
+    permitted = (*actions, "bootstrap-server", "command-config", *_NEEDED[actions[0]], *_OPTIONAL[actions[0]])
+    for name, _ in given.pairs:
+        if name not in permitted:
+            raise Misused(f'Option "[{name}]" can\'t be used with action "[{actions[0]}]"')
     with connected(given, "describeTopics") as session:
         _RUN[actions[0]](session, given)
     return 0
 
 
 def failed(error: LogctlError) -> int:
+    if java_class(error) == _TERSE:
+        print(error.message)
+        return 1
     message = f"{java_class(error)}: {sentence(error)}" if error.kafka_name else sentence(error)
     print(f"Error: {message}")
     log_failure(error, "org.apache.kafka.tools.reassign.ReassignPartitionsCommand")
@@ -90,7 +106,6 @@ def _dashed(place: Place) -> str:
 
 
 def _generate(session: Session, given: GivenOptions) -> None:
-    from logctl.admin.moves.move_partitions import parse_brokers
     from logctl.admin.topics.spread import spread
 
     names = _topics_in(given.text("topics-to-move-json-file") or "")
@@ -98,9 +113,7 @@ def _generate(session: Session, given: GivenOptions) -> None:
     missing = [name for name in names if name not in {topic for topic, _ in current}]
     if missing:
         raise _no_topic(missing[0])
-    racks = {broker: _rack(session, broker) for broker in parse_brokers(given.text("broker-list") or "")}
-    if "disable-rack-aware" in given or None in racks.values():
-        racks = dict.fromkeys(racks)
+    racks = _racks(session, given)
     proposed: dict[Place, tuple[int, ...]] = {}
     for name in names:
         places = sorted(place for place in current if place[0] == name)
@@ -114,18 +127,35 @@ def _topics_in(path: str) -> list[str]:
     from logctl.files.json_text import parse
 
     form = '{"topics": [{"topic": "orders"}], "version": 1}'
+    document = parse(text_of(path), path, form)
     try:
-        document = parse(text_of(path), path, form)
         names = [entry["topic"] for entry in document["topics"]]
-    except (UsageError, KeyError, TypeError) as wrong:
-        java = "org.apache.kafka.tools.AdminOperationException"
-        raise ScriptFailure(f"{path}: a list of topics was expected: {form}", java) from wrong
+    except (KeyError, TypeError):
+        raise ScriptFailure(f"{path}: a list of topics was expected: {form}", _REFUSED) from None
+    for index, name in enumerate(names):
+        if not isinstance(name, str):
+            raise ScriptFailure(f"{path}, topics[{index}]: `topic` is not a string; put the name in quotes", _REFUSED)
     return list(dict.fromkeys(names))
 
 
-def _rack(session: Session, broker: int) -> str | None:
-    known = session.cluster.brokers.get(broker)
-    return None if known is None else known.rack
+def _racks(session: Session, given: GivenOptions) -> dict[int, str | None]:
+    """The running brokers of --broker-list, each with its rack where racks count. Raises ScriptFailure."""
+    from logctl.admin.moves.move_partitions import parse_brokers
+
+    named, running = parse_brokers((given.text("broker-list") or "").rstrip(",")), session.cluster.brokers
+    if len(set(named)) < len(named):
+        raise ScriptFailure("Broker list contains duplicate entries", _REFUSED)
+    given.warnings += [f"broker {broker} is not running, and is left out" for broker in named if broker not in running]
+    racks = {broker: running[broker].rack for broker in named if broker in running}
+    if "disable-rack-aware" in given:
+        return dict.fromkeys(racks)
+    if None in racks.values() and any(racks.values()):
+        raise ScriptFailure(
+            "Not all brokers have rack information. Add --disable-rack-aware in command line to make replica "
+            "assignment without rack information.",
+            _REFUSED,
+        )
+    return racks
 
 
 def _no_topic(name: str) -> ScriptFailure:
@@ -174,7 +204,10 @@ def _execute(session: Session, given: GivenOptions) -> None:
     """Waits until the cluster has accepted the reassignment; --verify reports how it went on."""
     from logctl.admin.moves.reassignments import under_way
 
-    targets = _targets(given)
+    targets, timeout_ms = _targets(given), given.number("timeout")
+    if not targets:
+        raise ScriptFailure("Partition reassignment list cannot be empty", _REFUSED)
+    throttle, directory_throttle = _rate(given, "throttle"), _rate(given, "replica-alter-log-dirs-throttle")
     every = _replicas(session, [one.place[0] for one in targets])
     for one in targets:
         if one.place not in every:
@@ -183,34 +216,60 @@ def _execute(session: Session, given: GivenOptions) -> None:
             if broker not in session.cluster.brokers:
                 raise ScriptFailure(f"Unknown broker id {broker}", _REFUSED)
     if "additional" not in given and under_way(session.cluster, None, session.deadline):
-        raise ScriptFailure(_BUSY, "org.apache.kafka.tools.TerseException")
+        raise ScriptFailure(_BUSY, _TERSE)
     current = {one.place: every[one.place] for one in targets}
-    changed = [one.place for one in targets if len(one.replicas) != len(current[one.place])]
-    if changed and "disallow-replication-factor-change" in given:
-        raise ScriptFailure(f"The replication factor of {_dashed(changed[0])} would change", _REFUSED)
     print(f"Current partition replica assignment\n\n{_document(current, _directories(session, current))}\n")
     print("Save this to use as the --reassignment-json-file option during rollback")
-    throttle = given.number("throttle")
-    if throttle is not None:
+    if throttle or directory_throttle:
         print(
             "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is "
-            f"removed.\nThe inter-broker throttle limit was set to {throttle} B/s"
+            "removed."
         )
-    _begin(session, targets, throttle)
-    print(f"Successfully started partition reassignments for {','.join(sorted(_dashed(one.place) for one in targets))}")
+    if throttle:
+        print(f"The inter-broker throttle limit was set to {throttle} B/s")
+    refused = {
+        one.place: f"The replication factor is changed from {len(current[one.place])} to {len(one.replicas)}"
+        for one in targets
+        if len(one.replicas) != len(current[one.place]) and "disallow-replication-factor-change" in given
+    }
+    if accepted := [one for one in targets if one.place not in refused]:
+        refused |= _begin(session, accepted, throttle)
+    if refused:
+        lines = "".join(f"\n{_dashed(partition)}: {reason}" for partition, reason in sorted(refused.items()))
+        raise ScriptFailure(f"Error reassigning partition(s):{lines}", _TERSE)
+    if directory_throttle:
+        replica_directories.throttle(session, targets, directory_throttle)
+    print(f"Successfully started partition reassignment{'s' * (len(targets) > 1)} for {_joined(current)}")
+    replica_directories.start(session, targets, 10.0 if timeout_ms is None else timeout_ms / 1000)
 
 
-def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | None) -> None:
-    """Apache's script has no gates, and one wave."""
+def _rate(given: GivenOptions, name: str) -> int | None:
+    """A negative rate means no throttle. Raises ScriptFailure for 0."""
+    rate = given.number(name)
+    if rate == 0:
+        raise ScriptFailure(f"With --{name} 0 no replica would arrive; -1 means no throttle", _REFUSED)
+    return None if rate is None or rate < 0 else rate
+
+
+def _joined(partitions: Iterable[Place]) -> str:
+    return ",".join(map(_dashed, sorted(partitions)))
+
+
+def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | None) -> dict[Place, str]:
+    """Returns the cluster's reason for each partition that it refused. Apache's script has no gates, and one wave."""
     from logctl.admin.changes.runner import Answer, Origin, plan_change
     from logctl.admin.moves.limits import GATES, pace_of
     from logctl.admin.moves.move_partitions import MovePartitions
+    from logctl.admin.moves.reassignments import held
 
     pace = pace_of(None if throttle is None else str(throttle), None, allowed=GATES)
     listed = tuple(target._replace(origin=()) for target in targets)
     made = plan_change(session, MovePartitions({}, listed=listed, pace=pace), Origin("logctl partition move"))
-    if made.plan.steps:
-        made.start(Answer(yes=True))
+    refused = made.start(Answer(yes=True)) if made.plan.steps else {}
+    reasons = {one.place: sentence(refused.pop(held(one.place))) for one in targets if held(one.place) in refused}
+    for error in refused.values():
+        raise error
+    return reasons
 
 
 def _verify(session: Session, given: GivenOptions) -> None:
@@ -231,17 +290,19 @@ def _verify(session: Session, given: GivenOptions) -> None:
                 f"There is no active reassignment of partition {_dashed(one.place)}, but replica set is "
                 f"{','.join(map(str, there))} rather than {','.join(map(str, one.replicas))}."
             )
-    print()
-    if not moving and "preserve-throttles" not in given:
+    is_copying = replica_directories.verify(session, targets)
+    if not moving and not is_copying and "preserve-throttles" not in given:
         _clear_throttles(session, targets)
 
 
 def _clear_throttles(session: Session, targets: Sequence[TargetReplicas]) -> None:
+    from logctl.admin.moves.throttle_changes import RemoveThrottles
+
     brokers = sorted(session.cluster.brokers)
     topics = sorted({one.place[0] for one in targets})
     print(f"Clearing broker-level throttles on broker{'s' * (len(brokers) > 1)} {','.join(map(str, brokers))}")
     print(f"Clearing topic-level throttles on topic{'s' * (len(topics) > 1)} {','.join(topics)}")
-    change(session, "partition unthrottle", {})
+    carry_out(session, RemoveThrottles(tuple(topics)), "logctl partition unthrottle")
 
 
 def _cancel(session: Session, given: GivenOptions) -> None:
@@ -256,10 +317,11 @@ def _cancel(session: Session, given: GivenOptions) -> None:
         from logctl.admin.moves.reassignments import by_topic
 
         carry_out(session, CancelMoves(by_topic(active), GATES, keeps_throttles=True), "logctl partition cancel-move")
-        print(f"Successfully cancelled partition reassignments for: {','.join(sorted(map(_dashed, active)))}")
+        print(f"Successfully cancelled partition reassignment{'s' * (len(active) > 1)} for: {_joined(active)}")
     else:
         print("None of the specified partition reassignments are active.")
-    print("None of the specified partition moves are active.", end="")
+    if not replica_directories.cancel(session, targets):
+        print("None of the specified partition moves are active.", end="")
     if "preserve-throttles" in given:
         print()
     else:

@@ -4,22 +4,21 @@ from __future__ import annotations
 
 import sys
 
-from logctl.cli.apache.failures import ScriptFailure, sentence
+from logctl.cli.apache.failures import sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.errors import LogctlError
 
 PURPOSE = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]*"
 OPTIONS = """
---daemon               Not there: use a service manager.
+--daemon               Not supported: use a service manager.
 --help                 Show this.
 --override <String>    A setting, as name=value, over those of the file. May be repeated.
 --version              Show the version.
 """
+TAKES_WORDS = True
 
 
 def run(given: GivenOptions) -> int:
-    if "daemon" in given:
-        raise ScriptFailure("kafka-server-start.sh -daemon: logctl has no replacement for this option")
     if len(given.plain) != 1:
         raise Misused(PURPOSE)
     from logctl.cli.local.foreground import quick_start

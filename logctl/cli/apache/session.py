@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
@@ -25,18 +25,31 @@ _ONE_ATTEMPT_S: Final = 10.0
 
 
 @contextmanager
-def connected(given: GivenOptions, call: str = "listTopics", timeout_s: float = PATIENCE_S) -> Iterator[Session]:
+def connected(
+    given: GivenOptions, call: str = "listTopics", timeout_s: float = PATIENCE_S, own: Collection[str] = ()
+) -> Iterator[Session]:
     """A session with a broker that answers. `call`: what Apache's client would have asked it, for the message when none
-    does."""
+    does. `own`: properties that the script carries out itself (`client_properties`)."""
     target = ClusterTarget(
         given.text("bootstrap-server"),
         os.environ.get("LOGCTL_CONTEXT") or None,
         given.text("command-config"),
-        given.texts("command-property"),
+        [text for text in given.texts("command-property") if text.partition("=")[0] not in own],
     )
     with open_session(target, timeout_s, FrontEnd(warn=warn)) as session:
         _wait_for_broker(session, call)
         yield session
+
+
+def client_properties(given: GivenOptions) -> dict[str, str]:
+    """The properties of --command-config, and over them those of --command-property."""
+    from logctl.files.properties import read
+
+    path = given.text("command-config")
+    # A pipe can be read only once, and the connection needs it.
+    found = {pair.name: pair.value for pair in read(path)} if path and os.path.isfile(path) else {}
+    flags = (text.partition("=") for text in given.texts("command-property"))
+    return found | {name: value.strip() for name, _, value in flags}
 
 
 def warn(sentence: str) -> None:
@@ -67,20 +80,22 @@ def topic_exists(session: Session, name: str) -> bool:
     return any(topic.partitions for topic in session.cluster.refresh(session.deadline, [name]).topics)
 
 
-def change(session: Session, name: str, arguments: Mapping[str, Any]) -> ChangeRun:
+def change(session: Session, name: str, arguments: Mapping[str, Any], *, dry: bool = False) -> ChangeRun:
     """Make a registered change ('topic create') with these arguments. Raises Declined where nothing may be changed."""
     from logctl.admin.changes.registry import find
 
     noun, _, verb = name.partition(" ")
-    return carry_out(session, find(noun, verb).operation(arguments), f"logctl {name}")
+    return carry_out(session, find(noun, verb).operation(arguments), f"logctl {name}", dry=dry)
 
 
-def carry_out(session: Session, operation: Operation | Unresolved, command: str) -> ChangeRun:
-    """Plan an operation and carry it out. `command`: the words for the journal."""
+def carry_out(session: Session, operation: Operation | Unresolved, command: str, *, dry: bool = False) -> ChangeRun:
+    """Plan an operation and carry it out. `command`: the words for the journal. `dry`: only check it."""
     from logctl.admin.changes.runner import Answer, Origin, plan_change
 
     run = plan_change(session, operation, Origin(command))
-    if run.plan.steps:
+    if dry:
+        run.rehearse()
+    elif run.plan.steps:
         for _ in run.events(Answer(yes=True)):
             pass
     return run

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from importlib import import_module
 from typing import Final, Protocol
 
-from logctl.cli.apache.options import GivenOptions, Misused, parse, table_of
+from logctl.cli.apache.options import GivenOptions, Misused, Table, parse, table_of
 from logctl.cli.shell.streams import OutputLost, ReaderGone, sentence
 from logctl.errors import LogctlError
 
@@ -43,7 +43,8 @@ SCRIPTS: Final = {
 
 
 class ScriptModule(Protocol):
-    """What the module of a script has."""
+    """What the module of a script has. A script that Apache parses with argparse4j also has `COMMANDS`, and one that
+    takes words besides options and commands has `TAKES_WORDS`."""
 
     PURPOSE: str
     """The first line of its help."""
@@ -80,23 +81,46 @@ def run_script(words: Sequence[str]) -> int:
         return 1
     except KeyboardInterrupt:
         return 130
+    except Exception as error:
+        if os.environ.get("LOGCTL_DEBUG") == "1":
+            raise
+        hint = "set LOGCTL_DEBUG=1 and repeat to see where, and please report that"
+        print(f"logctl failed in a way it did not expect: {type(error).__name__}: {error} ({hint})", file=sys.stderr)
+        return 1
 
 
 def _run(module: ScriptModule, words: Sequence[str]) -> int:
     try:
-        given = parse(table_of(module.OPTIONS), words)
+        table, commands = table_of(module.OPTIONS), getattr(module, "COMMANDS", None)
+        given = parse(table, words, commands)
         if "help" in given or not words:
             return _explain(module, module.PURPOSE)
         if "version" in given:
             print(KAFKA_VERSION)
             return 0
-        return module.run(given)
+        _check_support(table, given)
+        if given.plain and not commands and not hasattr(module, "TAKES_WORDS"):
+            given.warnings.append("words that belong to no option have no effect; put a value with blanks in quotes")
+        code = module.run(given)
+        for warning in () if code else given.warnings:
+            print(f"WARNING: {warning}", file=sys.stderr)
+        return code
     except Misused as misused:
         if misused.with_options:
             return _explain(module, f"{misused}\n{misused.hint}".strip())
         return module.failed(misused)
     except LogctlError as error:
         return module.failed(error)
+
+
+def _check_support(table: Table, given: GivenOptions) -> None:
+    """Refuse the options that the table marks as not supported, and note those without effect. Raises Misused."""
+    for name in dict(given.pairs):
+        status, _, advice = table[name].help.rstrip(".").partition(": ") if name in table else ("No effect", "", "")
+        if status == "Not supported":
+            raise Misused(f"--{name}: logctl has no replacement for this option", advice, with_options=False)
+        if status == "No effect":
+            given.warnings.append(f"--{name} has no effect in logctl{advice and f': {advice}'}")
 
 
 def _explain(module: ScriptModule, sentences: str) -> int:

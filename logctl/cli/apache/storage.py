@@ -8,24 +8,24 @@ from pathlib import Path
 
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.features import newest_release
-from logctl.cli.apache.options import GivenOptions, Misused
+from logctl.cli.apache.options import GivenOptions, Misused, table_of
 from logctl.errors import LogctlError
 
 PURPOSE = "usage: kafka-storage {format,random-uuid} ..."
 OPTIONS = """
---add-scram <String>            Not there: `kafka-configs.sh --alter` adds users once the node runs.
---cluster-id <String>           The id of the cluster. Required with format.
---config <String>               The node's server.properties. Required with format.
---feature <String>              Not there: `kafka-features.sh upgrade` changes levels once the node runs.
---help                          Show this.
---ignore-formatted              Accept directories that are formatted already.
---initial-controllers <String>  The first voters: 1@host:9093:DIRECTORY-ID,...
---no-initial-controllers        The node will not vote, or join a quorum later.
---release-version <String>      Not there, as --feature.
---standalone                    The node is the only voter.
---version                       Show the version.
+--add-scram, -S <String>            Not supported: `kafka-configs.sh --alter` adds users once the node runs.
+--cluster-id, -t <String>           The id of the cluster. Required with format.
+--config, -c <String>               The node's server.properties. Required with format.
+--feature, -f <String>              Not supported: `kafka-features.sh upgrade` changes levels once the node runs.
+--help, -h                          Show this.
+--ignore-formatted, -g              Accept directories that are formatted already.
+--initial-controllers, -I <String>  The first voters: 1@host:9093:DIRECTORY-ID,...
+--no-initial-controllers, -N        The node will not vote, or join a quorum later.
+--release-version, -r <String>      Not supported: `kafka-features.sh upgrade` changes levels once the node runs.
+--standalone, -s                    The node is the only voter.
+--version                           Show the version.
 """
-_NOT_THERE = ("add-scram", "feature", "release-version")
+COMMANDS = {"format": tuple(table_of(OPTIONS).keys() - {"help", "version"}), "random-uuid": ()}
 
 
 def run(given: GivenOptions) -> int:
@@ -36,11 +36,11 @@ def run(given: GivenOptions) -> int:
         return 0
     if given.plain[0] != "format":
         raise ScriptFailure(f"kafka-storage.sh {given.plain[0]}: logctl has no replacement for this")
-    for name in given.one_of(_NOT_THERE):
-        raise ScriptFailure(f"kafka-storage.sh format --{name}: logctl has no replacement for this option")
     for name in ("cluster-id", "config"):
         if name not in given:
             raise Misused(f"kafka-storage: error: argument --{name} is required")
+    given.refuse("standalone", ("initial-controllers", "no-initial-controllers"))
+    given.refuse("initial-controllers", ("no-initial-controllers",))
     return _format(given)
 
 

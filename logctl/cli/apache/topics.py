@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
@@ -10,6 +9,7 @@ from logctl.admin.topics.topics import legal
 from logctl.cli.apache.failures import ScriptFailure, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected, topic_exists
+from logctl.cli.apache.topic_patterns import topic_pattern
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
@@ -26,14 +26,14 @@ OPTIONS = """
 --config <String>                              With --create: a setting, as name=value. May be repeated.
 --create                                       Create a topic.
 --delete                                       Delete topics.
---delete-config <String>                       No longer has an effect: use kafka-configs.
+--delete-config <String>                       No effect: use kafka-configs.
 --describe                                     Show topics with their partitions.
 --exclude-internal                             Leave out the cluster's own topics.
 --help                                         Show this.
 --if-exists                                    Accept a topic that does not exist.
 --if-not-exists                                Accept a topic that exists already.
 --list                                         List the names of topics.
---partition-size-limit-per-response <Integer>  Not needed.
+--partition-size-limit-per-response <Integer>  No effect.
 --partitions <Integer>                         How many partitions the topic is to have.
 --replica-assignment <String>                  Brokers of each partition: 1:2,2:3.
 --replication-factor <Integer>                 Replicas of each partition.
@@ -92,6 +92,13 @@ def _check(given: GivenOptions, action: str) -> None:
         given.need("partitions")
     for option, others in _EXCLUDED.items():
         given.refuse(option, others)
+    if action == "create":
+        given.refuse("partitions", ("replica-assignment",))
+    given.only_with((*_FILTERS, "topics-with-overrides", "topic-id"), "describe")
+    given.only_with(("exclude-internal",), "describe", "list")
+    given.refuse("topics-with-overrides", _FILTERS)
+    if "topic-id" in given and "topic" in given:
+        given.warnings.append("--topic has no effect with --topic-id")
 
 
 _EXCLUDED: Final = {
@@ -100,7 +107,6 @@ _EXCLUDED: Final = {
     "delete": ("partitions", "replication-factor", "config", "replica-assignment", "if-not-exists"),
     "alter": ("replication-factor", "if-not-exists"),
     "create": ("if-exists", *_FILTERS, "topics-with-overrides", "exclude-internal"),
-    "partitions": ("replica-assignment",),
     "replication-factor": ("replica-assignment",),
 }
 
@@ -153,7 +159,7 @@ def _settings(texts: list[str]) -> dict[str, str]:
     found = {}
     for text in texts:
         name, equals, value = text.partition("=")
-        if not equals:
+        if not equals or "=" in value:
             raise ScriptFailure(
                 'requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".'
             )
@@ -203,11 +209,7 @@ def _selection(given: GivenOptions, *, missing_ok: bool) -> TopicSelection:
     internal = "exclude-internal" not in given
     if wanted is not None and legal(wanted):
         return TopicSelection((wanted,), internal=internal, missing_ok=missing_ok)
-    expression = None if wanted is None else wanted.strip().strip("\"'").replace(",", "|").replace(" ", "")
-    try:
-        re.compile(expression or "")
-    except re.error:
-        raise ScriptFailure(f"{wanted} is an invalid regex.", "java.lang.RuntimeException") from None
+    expression = None if wanted is None else topic_pattern(wanted).pattern
     return TopicSelection((), expression, internal, missing_ok=missing_ok)
 
 

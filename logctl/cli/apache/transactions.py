@@ -23,20 +23,28 @@ OPTIONS = """
 --bootstrap-server <String>          A broker, as HOST:PORT. Required.
 --broker-id <Integer>                With describe-producers and find-hanging: ask this broker.
 --command-config <String>            File with properties of the client.
---coordinator-epoch <Integer>        Not needed.
+--coordinator-epoch <Integer>        No effect: --start-offset identifies the transaction.
 --duration-filter <Long>             With list: only transactions open for more milliseconds than this.
---help                               Show this.
+--help, -h                           Show this.
 --max-transaction-timeout <Integer>  With find-hanging: only transactions older than so many minutes; 15 by default.
 --partition <Integer>                The partition.
---producer-epoch <Integer>           Not needed.
---producer-id <Long>                 Not needed.
+--producer-epoch <Integer>           No effect: --start-offset identifies the transaction.
+--producer-id <Long>                 No effect: --start-offset identifies the transaction.
 --start-offset <Long>                With abort: where the transaction begins.
 --topic <String>                     The topic.
 --transactional-id <String>          With describe: the transactional id.
 --transactional-id-pattern <String>  With list: a regular expression.
 --transactionalId <String>           With forceTerminateTransaction: the transactional id.
---version                            Show the version.
+--version, -v                        Show the version.
 """
+COMMANDS: Final = {
+    "list": ("duration-filter", "transactional-id-pattern"),
+    "describe": ("transactional-id",),
+    "describe-producers": ("broker-id", "topic", "partition"),
+    "abort": ("topic", "partition", "start-offset", "producer-id", "producer-epoch", "coordinator-epoch"),
+    "find-hanging": ("broker-id", "max-transaction-timeout", "topic", "partition"),
+    "forceTerminateTransaction": ("transactionalId",),
+}
 _MINUTE_MS: Final = 60_000
 
 
@@ -135,7 +143,8 @@ def _find_hanging(session: Session, given: GivenOptions) -> None:
         for entry in one.partitions
         if number is None or number == entry.partition_index
     ]
-    now_ms, minutes = int(time.time() * 1000), given.number("max-transaction-timeout") or 15
+    now_ms, minutes = int(time.time() * 1000), given.number("max-transaction-timeout")
+    minutes = 15 if minutes is None else minutes
     broker = given.number("broker-id")
     found = find_hanging(session.cluster, places, now_ms, minutes * _MINUTE_MS, session.deadline, broker)
     for failure in found.failures.values():

@@ -88,7 +88,7 @@ def test_a_topic_is_moved_with_a_throttle_that_goes_at_the_end(cluster: MatrixCl
     plan.write_text('{"version": 1, "partitions": [{"topic": "mv-jobs", "partition": 0, "replicas": [3, 1]}]}')
     reassign = "kafka-reassign-partitions.sh", *where, "--reassignment-json-file", str(plan)
     begun = run(*reassign, "--execute", "--throttle", "50000000")
-    assert (begun.code, begun.out.splitlines()[-1]) == (0, "Successfully started partition reassignments for mv-jobs-0")
+    assert (begun.code, begun.out.splitlines()[-1]) == (0, "Successfully started partition reassignment for mv-jobs-0")
     kept = json.loads(run_command("audit", "list", "-o", "json", env=ENVIRONMENT).out)["plans"][-1]
     assert (kept["command"], kept["state"]) == ("logctl partition move", "handed over")
     wait_until(lambda: "mv-jobs-0 is completed" in run(*reassign, "--verify").out, "the move")

@@ -1,0 +1,67 @@
+"""The log directories that a reassignment names, beside those that its replicas are in."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from logctl.admin.changes.operation import Plan, Risk, Step
+from logctl.admin.changes.snapshot import Snapshot, Wants
+from logctl.admin.cluster.deadline import Deadline
+from logctl.admin.cluster.positions import Place
+from logctl.admin.cluster.routing import Cluster
+from logctl.admin.moves.reassignments import TargetReplicas, by_topic
+from logctl.admin.topics.logdirs import describe_log_dirs
+from logctl.admin.topics.partitions import place_text
+
+
+class ReplicaPath(NamedTuple):
+    """`current` is None where the broker does not report the replica; `future`: where it is being copied to."""
+
+    partition: Place
+    broker: int
+    wanted: str
+    current: str | None
+    future: str | None
+
+
+def replica_paths(cluster: Cluster, targets: Iterable[TargetReplicas], deadline: Deadline) -> list[ReplicaPath]:
+    """The replicas for which the targets name a directory."""
+    wanted = {
+        (target.place, broker): path
+        for target in targets
+        for broker, path in zip(target.replicas, target.log_dirs, strict=False)
+        if path != "any"
+    }
+    if not wanted:
+        return []
+    described = describe_log_dirs(cluster, deadline, (), by_topic({partition for partition, _ in wanted}))
+    paths = {
+        ((replica.topic, replica.partition), log_dir.broker, replica.is_future): log_dir.path
+        for log_dir, replica in described.replicas()
+    }
+    return [ReplicaPath(*key, wanted[key], paths.get((*key, False)), paths.get((*key, True))) for key in sorted(wanted)]
+
+
+class CancelLogDirMoves(NamedTuple):
+    """A broker drops the copy of a replica when it is asked for the directory that the replica is in."""
+
+    replicas: tuple[ReplicaPath, ...]
+
+    def check(self) -> None:
+        """The replicas were reported by the cluster."""
+
+    def wants(self) -> Wants:
+        return Wants()
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        steps = tuple(
+            Step(
+                "replica-dir.move",
+                f"keep {place_text(partition)} on broker {broker} in {current}",
+                {"broker": broker, "replicas": [[*partition, current]]},
+                Risk.DISRUPTIVE,
+            )
+            for partition, broker, _, current, _ in self.replicas
+        )
+        return Plan("cancel moves between log directories", (), steps, cluster_id=snapshot.cluster_id)
