@@ -1,9 +1,9 @@
-"""Deadlines that move: never early, hardly late, and cheap to put off."""
+"""Deadlines that move: never early, never late, and cheap to put off."""
 
 from __future__ import annotations
 
 from logctl.engine.broker.groups.names import classic_member_id, partition_for
-from logctl.engine.broker.groups.timers import GRAIN_MS, Timer, Timers
+from logctl.engine.broker.groups.timers import Timer, Timers
 
 
 def fired(timers: Timers, now_ms: int) -> list[str]:
@@ -27,7 +27,7 @@ def test_putting_off_costs_no_place_in_the_queue():
         timers.start(timer, now_ms, 45_000)
     assert len(timers._queue) == 1
     assert fired(timers, 45_200) == [], "looked at, and put off"
-    assert fired(timers, 44_900 + 45_000 + GRAIN_MS) == ["a"]
+    assert fired(timers, 44_900 + 45_000) == ["a"]
 
 
 def test_a_timer_that_is_brought_forward_or_stopped_acts_accordingly():
@@ -39,6 +39,16 @@ def test_a_timer_that_is_brought_forward_or_stopped_acts_accordingly():
     timers.stop(stopped)
     assert fired(timers, 1_000) == ["early"]
     assert fired(timers, 61_000) == []
+
+
+def test_a_session_ends_at_its_deadline_for_a_node_that_sleeps_until_the_next_one():
+    for heartbeat_ms in range(300):
+        timers, timer = Timers(), Timer(print, "a")
+        timers.start(timer, 0, 6_000)
+        timers.start(timer, heartbeat_ms, 6_000)
+        while not fired(timers, now_ms := timers.next_deadline_ms()):
+            pass
+        assert now_ms == heartbeat_ms + 6_000
 
 
 def test_many_sessions_wake_the_node_a_few_times_a_second_only():

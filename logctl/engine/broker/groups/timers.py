@@ -4,8 +4,8 @@ Most deadlines here are sessions, and a session is put off by every heartbeat lo
 one assignment: the heap keeps the timer where it was queued, and looks at its true deadline only when that time has
 come. A timer has at most one entry that counts; an entry is stale when the timer is queued elsewhere.
 
-Queue times further away than `COARSE_MS` are rounded up to the next 128 ms, so that ten thousand sessions wake the node
-eight times a second and not two hundred times. A timer may therefore act that much late, never early.
+Queue times are rounded down to a multiple of 128 ms, so that ten thousand sessions wake the node eight times a second
+and not two hundred times. A timer that has not been put off by then is queued again for its exact deadline.
 """
 
 from __future__ import annotations
@@ -15,8 +15,7 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import Any, Final
 
-COARSE_MS: Final = 2_000
-GRAIN_MS: Final = 127
+_GRAIN_MS: Final = 128
 
 
 class Timer:
@@ -42,8 +41,8 @@ class Timers:
     def start(self, timer: Timer, now_ms: int, delay_ms: int) -> None:
         """Let it act `delay_ms` from now; replaces what was set before."""
         timer.deadline_ms = deadline_ms = now_ms + delay_ms
-        if timer.queued_ms is None or deadline_ms < timer.queued_ms - GRAIN_MS:
-            self._push(timer, deadline_ms | GRAIN_MS if delay_ms > COARSE_MS else deadline_ms)
+        if timer.queued_ms is None or deadline_ms < timer.queued_ms:
+            self._push(timer, deadline_ms, now_ms)
 
     def stop(self, timer: Timer) -> None:
         """It will not act, until it is started again."""
@@ -60,7 +59,7 @@ class Timers:
             if timer.deadline_ms is None:
                 continue
             if timer.deadline_ms > now_ms:
-                self._push(timer, timer.deadline_ms | GRAIN_MS)
+                self._push(timer, timer.deadline_ms, now_ms)
                 continue
             timer.deadline_ms = None
             yield timer
@@ -69,6 +68,7 @@ class Timers:
         """When to look again; something may turn out to have been put off."""
         return self._queue[0][0] if self._queue else None
 
-    def _push(self, timer: Timer, queued_ms: int) -> None:
-        timer.queued_ms = queued_ms
+    def _push(self, timer: Timer, deadline_ms: int, now_ms: int) -> None:
+        rounded_ms = deadline_ms - deadline_ms % _GRAIN_MS
+        timer.queued_ms = queued_ms = rounded_ms if rounded_ms > now_ms else deadline_ms
         heappush(self._queue, (queued_ms, next(self._order), timer))
