@@ -65,7 +65,8 @@ class CleanerProcess:
         except (AssertionError, EOFError, OSError, ValueError, pickle.UnpicklingError):
             self.close()
             hint = "The process that cleans has ended: look at the kernel's messages for a lack of memory"
-            raise DiskFault("Cleaning", plan.directory, errno.ECHILD, hint) from None
+            reason = "the cleaner's process has ended" + (f" with status {process.returncode}" if process else "")
+            raise DiskFault("Cleaning", plan.directory, errno.ECHILD, hint, reason) from None
         return answer
 
     def close(self) -> None:

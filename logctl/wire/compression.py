@@ -75,7 +75,8 @@ def compress(name: str, data: Buffer, level: int | None = None) -> bytes:
 
 
 def decompress(codec: int, data: Buffer, limit_bytes: int = DEFAULT_LIMIT_BYTES) -> memoryview:
-    """The records behind a batch header whose attributes name `codec` (0-4).
+    """The records behind a batch header whose attributes name `codec` (0-4). An unpacked result keeps at most twice
+    its length in memory.
 
     Raises DecompressionFailed when the data is malformed, cut short, or unpacks to more than `limit_bytes`, and
     UNSUPPORTED_COMPRESSION_TYPE for unassigned codec numbers.
@@ -113,7 +114,8 @@ def _grow_until_it_fits(unpack: Callable[[Buffer, bytearray], int], data: Buffer
     while True:
         target = bytearray(size)
         try:
-            return memoryview(target)[: unpack(data, target)]
+            length = unpack(data, target)
+            return memoryview(target[:length]) if 2 * length < size else memoryview(target)[:length]
         except (cramjam.DecompressionError, OSError, ValueError, OverflowError) as error:
             if "write whole buffer" not in str(error):
                 raise DecompressionFailed(f"The compressed records cannot be unpacked: {error}") from None

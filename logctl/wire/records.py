@@ -8,7 +8,7 @@ Theory of operation. A batch is a header of 61 bytes and, behind it, records, co
 
 The checksum (CRC-32C) covers byte 21 to the end. What a broker decides, base offset and leader epoch, lies in front of
 that, so a batch is stamped where it lies and never copied or decoded on its way through. Only a broker that sets the
-time of its own (LogAppendTime) touches what the checksum covers, and computes it anew.
+max timestamp touches what the checksum covers, and computes it anew.
 
 The engine looks at headers alone. Records are decoded for the commands that show them, for exact lookups by
 timestamp, and where a topic's rules are about single records.
@@ -44,6 +44,8 @@ DELETE_HORIZON: Final = 0x40
 NO_TIMESTAMP: Final = -1
 NO_PRODUCER_ID: Final = -1
 
+CONTROL_EMPTY: Final = -1 << 16
+"""No type of the protocol: compaction has removed the record and kept the header."""
 CONTROL_ABORT: Final = 0
 CONTROL_COMMIT: Final = 1
 CONTROL_LEADER_CHANGE: Final = 2
@@ -186,14 +188,19 @@ def stamp(buffer: bytearray | memoryview, position: int, base_offset: int, leade
     _EPOCH.pack_into(buffer, position + 12, leader_epoch)
 
 
-def stamp_append_time(buffer: bytearray | memoryview, position: int, now_ms: int) -> None:
-    """Give every record of the batch the broker's time (message.timestamp.type=LogAppendTime)."""
-    (length,) = _LENGTH_AT_8.unpack_from(buffer, position)
-    (attributes,) = _ATTRIBUTES.unpack_from(buffer, position + 21)
-    _ATTRIBUTES.pack_into(buffer, position + 21, attributes | LOG_APPEND_TIME)
-    _OFFSET.pack_into(buffer, position + 35, now_ms)
-    covered = memoryview(buffer)[position + CRC_START : position + length + LENGTH_PREFIX_BYTES]
-    _CRC.pack_into(buffer, position + 17, crc32c(covered))
+def stamp_max_timestamp(batch: bytearray | memoryview, timestamp: int, *, log_append_time: bool) -> None:
+    """Set max timestamp and timestamp type of one whole batch. With LogAppendTime every record has that time."""
+    attributes = _ATTRIBUTES.unpack_from(batch, 21)[0] & ~LOG_APPEND_TIME
+    _ATTRIBUTES.pack_into(batch, 21, attributes | (LOG_APPEND_TIME if log_append_time else 0))
+    _OFFSET.pack_into(batch, 35, timestamp)
+    _CRC.pack_into(batch, 17, crc32c(memoryview(batch)[CRC_START:]))
+
+
+def lacks_max_timestamp(attributes: int, base_timestamp: int, max_timestamp: int) -> bool:
+    """Whether a header shows that its max timestamp was not taken from the records. Sarama leaves the field at -1."""
+    if attributes & LOG_APPEND_TIME:
+        return False
+    return max_timestamp < 0 or (max_timestamp < base_timestamp and not attributes & DELETE_HORIZON)
 
 
 def iter_batches(buffer: Buffer) -> Iterator[memoryview]:
@@ -237,18 +244,89 @@ def unchecked_records(
 
 
 def control_type(batch: Buffer) -> tuple[int, bytes]:
-    """Type (CONTROL_...) and value of the first record of a control batch."""
+    """Type (CONTROL_...) and value of the first record of a control batch; CONTROL_EMPTY if it has no record."""
     for record in iter_records(batch, limit_bytes=1 << 20):
         if record.key is None or len(record.key) < _CONTROL_KEY.size:
             raise InvalidRecord("The key of a control record is too short")
         return _CONTROL_KEY.unpack_from(record.key)[1], record.value or b""
-    raise InvalidRecord("A control batch holds no record")
+    return CONTROL_EMPTY, b""
 
 
-def keyless_records(batch: Buffer, limit_bytes: int = compression.DEFAULT_LIMIT_BYTES) -> list[int]:
-    """Which records of a checked batch have no key: their places in the batch, from 0."""
-    raw = _iter_raw(read_header(batch), batch, limit_bytes)
-    return [index for index, fields in enumerate(raw) if fields[2] is None]
+class RecordSummary(NamedTuple):
+    """`keyless`: the indexes in the batch of records without a key. The timestamps are the producer's."""
+
+    keyless: list[int]
+    min_timestamp: int
+    max_timestamp: int
+
+
+def summarize_records(batch: Buffer, header: BatchHeader) -> RecordSummary:
+    """Read the timestamps and key lengths of a batch that has records; values and record headers are skipped.
+
+    Raises InvalidRecord or DecompressionFailed.
+    """
+    data = bytes(compression.decompress(header.compression, memoryview(batch)[HEADER_BYTES : header.length]))
+    try:
+        keyless, stored_deltas, end = _skim(data, header.count)
+    except IndexError:
+        raise InvalidRecord("The records end inside a record") from None
+    if end != len(data):
+        raise InvalidRecord(f"The {header.count} records announced do not fill the {len(data)} bytes of their batch")
+    deltas = [(number >> 1) ^ -(number & 1) for number in stored_deltas]
+    earliest, latest = header.base_timestamp + min(deltas), header.base_timestamp + max(deltas)
+    if earliest < -1 << 63 or latest >= 1 << 63:
+        raise InvalidRecord("The timestamp of a record exceeds 64 bits")
+    return RecordSummary(keyless, earliest, latest)
+
+
+_LENGTH_BITS: Final = tuple(1 << 40 if byte & 1 else (byte & 0x7F) >> 1 for byte in range(256))
+"""The share of a length's first byte in that length. A negative length leads beyond the end of any batch."""
+
+
+def _skim(data: bytes, count: int) -> tuple[list[int], set[int], int]:
+    """The indexes of keyless records, the timestamp deltas in zigzag form, and the end of the last record.
+
+    This loop runs for every record produced to a compacted topic, so short varints are decoded without a call.
+    """
+    keyless: list[int] = []
+    deltas: set[int] = set()
+    length_bits, previous, end = _LENGTH_BITS, -1, 0
+    for index in range(count):
+        byte = data[end]
+        if byte < 0x80:
+            at = end + 2
+            end += length_bits[byte] + 1
+        elif (second := data[end + 1]) < 0x80:
+            at = end + 3
+            end += length_bits[byte] + second * 64 + 2
+        else:
+            length, at = _varint(data, end)
+            at, end = at + 1, at + length
+        delta = data[at]
+        if delta < 0x80:
+            at += 1
+        elif (second := data[at + 1]) < 0x80:
+            delta += second * 128 - 128
+            at += 2
+        else:
+            delta, at = _varint(data, at)
+            delta = (delta << 1) ^ (delta >> 63)
+        if delta != previous:
+            deltas.add(previous := delta)
+        if data[at] < 0x80:  # the offset delta
+            at += 1
+        elif data[at + 1] < 0x80:
+            at += 2
+        else:
+            at = _varint(data, at)[1]
+        byte = data[at]
+        if byte >= 0x80 or length_bits[byte] + 3 > end - at:
+            length, at = _varint(data, at)
+            if length < -1 or max(length, 0) + 2 > end - at:
+                raise InvalidRecord(f"The key of a record claims {length} bytes where {end - at} are left")
+            if length == -1:
+                keyless.append(index)
+    return keyless, deltas, end
 
 
 RawRecord = tuple[int, int, bytes | None, bytes | None, Headers]
@@ -311,7 +389,7 @@ def _bytes(data: memoryview, position: int, end: int) -> tuple[bytes | None, int
     return bytes(data[position : position + length]), position + length
 
 
-def _varint(data: memoryview, position: int) -> tuple[int, int]:
+def _varint(data: bytes | memoryview, position: int) -> tuple[int, int]:
     """A zigzag number of at most 64 bits and the position behind it; IndexError at the end of the data."""
     byte = data[position]
     position += 1

@@ -18,6 +18,7 @@ from support.live_server import Client
 from support.waiting import wait_until
 
 from logctl.wire import errors
+from logctl.wire.checksum import crc32c
 from logctl.wire.frames import LENGTH
 from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest
 from logctl.wire.messages.describe_topic_partitions import DescribeTopicPartitionsRequest, TopicRequest
@@ -31,7 +32,7 @@ from logctl.wire.messages.offset_for_leader_epoch import (
 )
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.primitives import ZERO_UUID
-from logctl.wire.records import NewRecord, build_batch
+from logctl.wire.records import HEADER, NewRecord, build_batch, read_header
 from logctl.wire.schema import Message
 
 pytestmark = [pytest.mark.java, pytest.mark.xdist_group("beside-apache")]
@@ -41,6 +42,8 @@ TOPICS = {
     "stamped": {"message.timestamp.type": "LogAppendTime"},
     "small": {"max.message.bytes": "300"},
     "table": {"cleanup.policy": "compact"},
+    "headers": {"retention.ms": "-1"},
+    "compacted-headers": {"cleanup.policy": "compact"},
 }
 LOST = b"?" * 16
 NOW_MS = 1_700_000_000_000
@@ -225,6 +228,38 @@ def test_produce(pair: Pair, name: str) -> None:
     if name.endswith("again"):
         for answer in (ours, apaches):
             answer["responses"][0]["partition_responses"][0]["log_append_time_ms"] = "may differ"
+    assert ours == apaches
+
+
+HEADER_CHANGES = {
+    "no max timestamp": {"max_timestamp": -1},
+    "max timestamp below the base timestamp": {"max_timestamp": 5},
+    "max timestamp in the future, records not": {"max_timestamp": 1 << 60},
+    "records in the future, no max timestamp": {"base_timestamp": 1 << 60, "max_timestamp": -1},
+    "LogAppendTime": {"attributes": 0x08},
+    "delete horizon": {"attributes": 0x40},
+    "leader epoch": {"leader_epoch": 9},
+    "last offset delta": {"last_offset_delta": 7},
+    "negative last offset delta": {"last_offset_delta": -1},
+    "count": {"count": 2},
+    "no count": {"count": 0},
+    "epoch and sequence without a producer": {"producer_epoch": 3, "base_sequence": 4},
+}
+
+
+@pytest.mark.parametrize("codec", ["none", "lz4"])
+@pytest.mark.parametrize("topic", ["headers", "compacted-headers"])
+@pytest.mark.parametrize("name", HEADER_CHANGES)
+def test_a_batch_header_is_refused_or_stored_alike(pair: Pair, name: str, topic: str, codec: str) -> None:
+    data = build_batch([NewRecord(b"k", b"v", (), NOW_MS + ms) for ms in (0, 900, -70)], compression=codec)
+    sound = read_header(data)
+    header = sound._replace(length=sound.length - 12, **HEADER_CHANGES[name])
+    HEADER.pack_into(data, 0, *header._replace(attributes=header.attributes | sound.attributes))
+    struct.pack_into(">I", data, 17, crc32c(data[21:]))
+    ours, apaches = pair.ask(produce(data, topic), 12)
+    assert ours == apaches
+    offset = max(ours["responses"][0]["partition_responses"][0]["base_offset"], 0)
+    ours, apaches = pair.ask(fetch(topic, offset), 12)
     assert ours == apaches
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 
@@ -351,3 +352,35 @@ def test_a_full_disk_leaves_the_log_as_it_is() -> None:
         clean(disk, log)
     assert stored(log) == before
     assert log.failed is None
+
+
+@pytest.mark.parametrize("timestamp", [NOW, -1])
+def test_the_longest_delete_retention_keeps_a_tombstone_and_its_timestamp(tmp_path: Path, timestamp: int) -> None:
+    log = real_log(tmp_path, config=replace(CONFIG, delete_retention_ms=2**63 - 1))
+    append(log, batch(3), memoryview(build_batch([NewRecord(b"k", None, (), timestamp)])))
+    log.roll(NOW)
+    for now_ms in (NOW, 1000 * NOW):
+        clean(RealDisk(), log, now_ms=now_ms)
+        assert committed(log) == [Record(3, timestamp, b"k", None, ())]
+
+
+def test_a_restart_remembers_the_batches_of_a_producer_that_compaction_has_removed() -> None:
+    disk = SimulatedDisk(Random(0))
+    log = open_log(disk, "/orders-0", config=CONFIG)
+    append(log, *(numbered(7, sequence) for sequence in range(3)))
+    log.roll(NOW)
+    clean(disk, log)
+    for _ in range(10):
+        [again] = append(open_log(disk.crash(), "/orders-0", config=CONFIG, clean=False), numbered(7, 0))
+        assert (again.duplicate, again.base_offset) == (True, 0)
+
+
+def test_a_crash_while_a_segment_is_replaced_by_an_empty_one(tmp_path: Path) -> None:
+    log = real_log(tmp_path, config=CONFIG)
+    append(log, batch())
+    log.roll(NOW)
+    append(log, batch())
+    Path(log.segments[0].path(".log.swap")).touch()
+    log = real_log(tmp_path, config=CONFIG, clean=False)
+    assert [segment.base for segment in log.segments] == [0, 1]
+    assert offsets(stored(log)) == [1]

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+from logctl.engine.log.compaction.batch_filter import without_records
 from logctl.engine.log.disk import Disk, RealDisk
 from logctl.engine.log.gaps import segment_bases
 from logctl.engine.log.log import COORDINATOR, Appended, Log, LogConfig
@@ -18,6 +19,7 @@ from logctl.wire.records import (
     iter_batches,
     iter_records,
     read_header,
+    stamp_max_timestamp,
 )
 
 TOPIC_ID = bytes(range(16))
@@ -45,6 +47,17 @@ def marker(
     return memoryview(
         build_batch([record], producer_id=producer_id, producer_epoch=epoch, transactional=True, control=True)
     )
+
+
+def unstamped(view: memoryview, max_timestamp: int = -1) -> memoryview:
+    """The batch with a max timestamp that its records do not have, as Sarama writes it."""
+    stamp_max_timestamp(view, max_timestamp, log_append_time=False)
+    return view
+
+
+def expired_marker(producer_id: int, offset: int = 0) -> bytearray:
+    """The header that compaction leaves of a transaction marker."""
+    return without_records(read_header(marker(producer_id, commit=True))._replace(base_offset=offset))
 
 
 def open_log(

@@ -148,3 +148,10 @@ def test_lz4_blocks_are_independent_as_the_java_client_demands() -> None:
     assert packed[:4] == b"\x04\x22\x4d\x18"
     assert packed[4] & 0x20, "the frame says its blocks depend on each other"
     assert not packed[4] & 0x04, "the frame carries a checksum of its content, which costs and is not wanted"
+
+
+@pytest.mark.parametrize("name", compression.NAMES)
+@pytest.mark.parametrize("size", [100, 70_000, 300_000])
+def test_a_result_keeps_at_most_twice_its_length_in_memory(name: str, size: int) -> None:
+    unpacked = decompress(compression.IDS[name], compress(name, b"x" * size))
+    assert size <= len(unpacked.obj) <= 2 * size

@@ -69,7 +69,7 @@ def test_stamping_does_not_touch_what_the_checksum_covers() -> None:
 
 def test_append_time_replaces_every_timestamp() -> None:
     batch = build_batch([NewRecord(b"k", b"v", (), index) for index in range(3)], compression="gzip")
-    records.stamp_append_time(batch, 0, 777)
+    records.stamp_max_timestamp(batch, 777, log_append_time=True)
     header = check_batch(batch)
     assert header.has_log_append_time
     assert [record.timestamp for record in iter_records(batch)] == [777, 777, 777]
@@ -88,7 +88,8 @@ def test_control_batches() -> None:
 
 def test_records_without_a_key_are_found_by_their_place() -> None:
     new = [NewRecord(key, b"v") for key in (b"a", None, b"", None)]
-    assert records.keyless_records(build_batch(new, compression="lz4")) == [1, 3]
+    batch = build_batch(new, compression="lz4")
+    assert records.summarize_records(batch, check_batch(batch)).keyless == [1, 3]
 
 
 class TestAFetchResponse:

@@ -34,7 +34,7 @@ from logctl.engine.log.validation import (
     CLIENT,
     COORDINATOR,
     REPLICATION,
-    check_from_client,
+    admit_from_client,
     check_sequence_of,
     check_size,
     split,
@@ -168,8 +168,9 @@ class Appender:
         size = len(batches)
         suffices = self._header_suffices if origin is CLIENT else origin is COORDINATOR and not self._own_time
         if size >= 61 and suffices and self.failed is None:
-            header = records.HEADER.unpack_from(batches)
-            base, length, _, magic, crc, attributes, delta, _, timestamp, producer_id, epoch, sequence, count = header
+            base, length, _, magic, crc, attributes, delta, first_ms, timestamp, producer_id, epoch, sequence, count = (
+                records.HEADER.unpack_from(batches)
+            )
             if (
                 length + 12 == size <= self._max_message_bytes
                 and magic == 2
@@ -177,6 +178,7 @@ class Appender:
                 and not attributes & _RARE
                 and attributes & 7 < 5
                 and 0 <= delta == count - 1
+                and 0 <= first_ms <= timestamp
                 and timestamp - now_ms <= self._after_max_ms
                 and crc32c(batches[21:]) == crc
                 and (producer_id < 0 or (sequence >= 0 and origin is CLIENT))
@@ -199,7 +201,7 @@ class Appender:
             raise WireError(KAFKA_STORAGE_ERROR, f"{self.name} takes no more writes: {self.failed.message}")
         headers = split(view)
         if origin == CLIENT:
-            check_from_client(view, headers, self._config, now_ms)
+            headers = [(0, admit_from_client(view, headers, self._config, now_ms))]
         if origin == REPLICATION:
             check_sequence_of(headers, self.end_offset)
         else:
@@ -250,10 +252,12 @@ class Appender:
         if origin == REPLICATION:
             base, leader_epoch = header.base_offset, header.leader_epoch
         elif self._own_time:
-            records.stamp_append_time(batch, 0, now_ms)
+            records.stamp_max_timestamp(batch, now_ms, log_append_time=True)
             timestamp = now_ms
         last = base + header.last_offset_delta
         self._place(batch, base, last, leader_epoch, timestamp, now_ms)
+        if origin == REPLICATION and records.lacks_max_timestamp(header.attributes, header.base_timestamp, timestamp):
+            self._active.note_unstamped()
         if header.producer_id < 0:
             return
         if header.is_control:

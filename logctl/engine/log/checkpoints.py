@@ -8,7 +8,7 @@
 `recovery-point-offset-checkpoint`: below these offsets everything was flushed, so recovery begins there.
 `log-start-offset-checkpoint`: where logs begin, if later than their first segment (DeleteRecords).
 `replication-offset-checkpoint`: high watermarks.
-`cleaner-offset-checkpoint`: up to where Apache Kafka has compacted logs. Nodes of ours only keep it right.
+`cleaner-offset-checkpoint`: up to where logs are compacted.
 `.kafka_cleanshutdown` exists only between an orderly stop and the next start, and says that nothing needs recovery.
 
 Losing one of these files costs time, not data. A damaged one is set aside and treated as missing.

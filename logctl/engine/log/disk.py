@@ -30,8 +30,8 @@ _BUFFERS_PER_CALL = 1000  # the kernel takes 1,024 at once
 class DiskFault(LogctlError):
     """An operation on a disk failed. `code` is an errno value, `path` the file or directory."""
 
-    def __init__(self, operation: str, path: str, code: int, hint: str = "") -> None:
-        super().__init__(f"{operation} {path} failed: {os.strerror(code)}", hint or _HINTS.get(code, ""))
+    def __init__(self, operation: str, path: str, code: int, hint: str = "", reason: str = "") -> None:
+        super().__init__(f"{operation} {path} failed: {reason or os.strerror(code)}", hint or _HINTS.get(code, ""))
         self.operation = operation
         self.path = path
         self.code = code

@@ -49,11 +49,11 @@ def finish_cleaning(disk: Disk, path: str, names: Sequence[str], notes: list[str
 
 
 def _replaced(disk: Disk, path: str, names: Sequence[str], swaps: Sequence[str]) -> set[str]:
-    """The files of the segments that begin within the swaps."""
+    """The files of the segments that begin within the swaps; an empty swap replaces the segment of its name."""
     if not swaps:
         return set()
     first = _base(swaps[0])
-    behind = max(_scanned(disk, f"{path}/{name}").next_offset for name in swaps)
+    behind = max(max(_scanned(disk, f"{path}/{name}").next_offset, _base(name) + 1) for name in swaps)
     return {name for name in names if name.endswith(_OF_A_SEGMENT) and first <= _base(name) < behind}
 
 

@@ -24,7 +24,7 @@ from logctl.engine.log import retention
 from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.appender import Appended, Appender
 from logctl.engine.log.config import LogConfig
-from logctl.engine.log.directory import prepare, retire_directory
+from logctl.engine.log.directory import METADATA_FILE, prepare, retire_directory
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.flush import Flush
@@ -86,6 +86,8 @@ class Log(Appender):
         """The number of truncations since the log was opened."""
         self.is_being_cleaned = False
         """Set while a round of compaction reads the log: retention removes no segment then."""
+        self.is_reading_timestamps = False
+        """The last `apply_retention` has not read enough of a segment to know its age: call it again."""
         self._flushing: Flush | None = None
         if found.index_paths:
             self._flush_too(*found.index_paths)
@@ -170,6 +172,8 @@ class Log(Appender):
         What an earlier flush that was not reported yet covers is covered again: it may still fail.
         """
         self._seal()
+        if self._new_directory:  # without its topic id, a later topic of this name would take the folder for its own
+            self._unflushed_paths.add(f"{self.path}/{METADATA_FILE}")
         before = self._flushing
         parent = self.path.rpartition("/")[0]
         new_names = [self.path] * (self._new_names or self._new_directory) + [parent] * self._new_directory
@@ -332,6 +336,11 @@ class Log(Appender):
         self.epochs.dirty = True
         self._last_epoch = self.epochs.latest
 
+    def take_producers(self, other: Log) -> None:
+        """Take the producers of a copy that ends at the same offset: also those whose batches were removed."""
+        self.producers = other.producers
+        self._snapshots.remove_behind(self.end_offset - 1)
+
     # ---- cutting ----
 
     def truncate_to(self, offset: int) -> None:
@@ -349,7 +358,7 @@ class Log(Appender):
             return
         at = self._history.index_of(offset)
         begins_there = at > 0 and self._history.bases[at] == offset and self._was_taken_back(self._history.segments[at])
-        for segment in self._history.cut(at if begins_there else at + 1):
+        for segment in reversed(self._history.cut(at if begins_there else at + 1)):  # a crash must leave no gap
             self._remove_now(segment)
         segment, position = self._history.locate(offset)
         self._active = segment
@@ -446,6 +455,7 @@ class Log(Appender):
         Segments with records at or above `up_to` (the high watermark; the flushed end if not given) are not removed by
         age or size. Returns sentences for the node's log. Raises DiskFault.
         """
+        self.is_reading_timestamps = False
         self.purge_deleted(now_ms)
         if self.is_being_cleaned:
             return []
@@ -453,7 +463,7 @@ class Log(Appender):
         return [self._drop(count, reason, now_ms) for count, reason in self._expired(up_to, now_ms) if count]
 
     def _expired(self, up_to: int, now_ms: int) -> list[tuple[int, str]]:
-        facts = self._facts()
+        facts = self._facts(now_ms)
         below_start = retention.by_start_offset(facts, self.start_offset)
         facts = facts[below_start:]
         old = retention.by_age(facts, self._config, now_ms, up_to)
@@ -464,24 +474,39 @@ class Log(Appender):
             (large, f"beyond retention.bytes ({self._config.retention_bytes})"),
         ]
 
-    def _facts(self) -> list[retention.SegmentFacts]:
-        ends = [*self._history.bases[1:], self.end_offset]
-        return [
-            retention.SegmentFacts(end, segment.staged_size, self._latest_ms(segment))
-            for segment, end in zip(self._history.segments, ends, strict=True)
-        ]
+    def _facts(self, now_ms: int) -> list[retention.SegmentFacts]:
+        """Segments behind the first one that retention.ms keeps count as new, and are not read."""
+        facts = []
+        cutoff_ms = now_ms - self._config.retention_ms
+        may_expire = self._config.deletes and self._config.retention_ms >= 0
+        for segment, end in zip(self._history.segments, [*self._history.bases[1:], self.end_offset], strict=True):
+            latest_ms = now_ms
+            if may_expire and (end > self.start_offset or segment is self._active):
+                latest_ms = self._latest_ms(segment, cutoff_ms)
+                may_expire = latest_ms < cutoff_ms
+            facts.append(retention.SegmentFacts(end, segment.staged_size, latest_ms))
+        return facts
 
-    def _latest_ms(self, segment: Segment) -> int:
+    def _latest_ms(self, segment: Segment, cutoff_ms: int) -> int:
         if not segment.size:
             return -1
-        largest = segment.largest_timestamp()
-        return largest if largest >= 0 else self._disk.modified_ms(segment.path(".log"))
+        newest_ms = segment.newest_record_ms(cutoff_ms)
+        self.is_reading_timestamps = newest_ms is None
+        return segment.modified_ms() if newest_ms is None or newest_ms < 0 else newest_ms
+
+    def _secure_successor(self, segment: Segment) -> None:
+        """All segments before this one are about to go. Without a flushed batch, only the name of its file keeps the
+        log's offsets from beginning at 0 after a crash; only a snapshot keeps the sequence numbers of producers."""
+        if len(self.producers):
+            self._snapshots.sync_newest()
+        if segment.base >= self.flushed_end or len(self.producers):
+            segment.file()
+            self._disk.sync_dir(self.path)
 
     def _drop(self, count: int, reason: str, now_ms: int) -> str:
         if count == len(self._history.segments):
             self.roll(now_ms)
-            self._active.file()
-            self._disk.sync_dir(self.path)
+        self._secure_successor(self._history.segments[count])
         gone = self._history.drop(count)
         self.start_offset = max(self.start_offset, self._history.segments[0].base)
         self.epochs.truncate_from_start(self.start_offset)
@@ -514,9 +539,11 @@ class Log(Appender):
         if self._history.segments[at : at + len(old)] != list(old) or old[-1] is self._active or self.failed:
             return False
         names = [cleaned.path(suffix) for suffix in SUFFIXES if self._disk.exists(cleaned.path(suffix) + CLEANED)]
-        for name in names:
-            self._disk.rename(name + CLEANED, name + SWAP)
+        if len(self.producers):
+            self._snapshots.sync_newest()
         try:
+            for name in names:
+                self._disk.rename(name + CLEANED, name + SWAP)
             for segment in old:
                 self._forget(segment)
                 gone = segment.retire(SUFFIXES[:-1])

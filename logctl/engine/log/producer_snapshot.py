@@ -9,8 +9,8 @@ before, oldest first: a batch that is sent again after a restart is known then. 
 only, reads such a file as its own: a later entry of a producer replaces an earlier one.
 
 One is written when a segment is sealed (and lives as long as the segment behind it), when the recovery point is
-checkpointed (the last two of these are kept) and at an orderly stop. They only save time: recovery begins with the
-newest one it may trust and replays the batches behind it.
+checkpointed (the last two of these are kept) and at an orderly stop. Recovery begins with the newest one and replays
+the batches behind it. Once compaction or retention has removed a batch, only snapshots know its sequence numbers.
 """
 
 from __future__ import annotations
@@ -110,6 +110,11 @@ class Snapshots:
         if offset not in self.offsets:
             self.offsets.append(offset)
             self.offsets.sort()
+
+    def sync_newest(self) -> None:
+        """Make the content of the newest snapshot durable, but not its name. Raises DiskFault."""
+        if self.offsets and self._disk.exists(path := self.path(self.offsets[-1])):
+            self._disk.open(path).sync()
 
     def remove(self, offsets: list[int]) -> None:
         for offset in offsets:

@@ -13,7 +13,7 @@ every batch is read and its checksum computed, and the log ends at the first err
   Those that fit may be restored later (`restored_segments.py`).
 
 Indexes behind the recovery point are rebuilt on the way. Producers come from the newest snapshot not ahead of the
-recovery point and the headers behind it; leader epochs from their checkpoint and the same headers. Any of these small
+log's end and the headers behind it; leader epochs from their checkpoint and the same headers. Any of these small
 files may be missing or damaged: they are set aside and the log is read instead. Then the recovered files are flushed,
 so that everything in the log is durable.
 """
@@ -26,6 +26,7 @@ from typing import Final
 from logctl.engine.log import transaction_index as aborted_transactions
 from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.config import LogConfig
+from logctl.engine.log.directory import METADATA_FILE
 from logctl.engine.log.epochs import FILE_NAME as EPOCHS_FILE
 from logctl.engine.log.epochs import LeaderEpochs
 from logctl.engine.log.gaps import Gaps, segment_bases
@@ -129,6 +130,8 @@ class Recovery:
             for segment in self._touched:
                 segment.file().sync()
             if not clean:
+                if found.recovery_point <= found.start_offset:  # possibly never flushed
+                    self._disk.open(f"{self._path}/{METADATA_FILE}").sync()
                 self._disk.sync_dir(self._path)
                 self._disk.sync_dir(self._path.rpartition("/")[0])
 
@@ -171,7 +174,9 @@ class Recovery:
     def _snapshots(self, names: list[str], end_offset: int) -> Snapshots:
         offsets = [int(name[:-9]) for name in names if name.endswith(".snapshot") and name[:-9].isdigit()]
         snapshots = Snapshots(self._disk, self._path, offsets, self._notes)
-        snapshots.remove_behind(end_offset)
+        if max(offsets, default=0) > end_offset:
+            snapshots.remove_behind(end_offset)
+            self._disk.sync_dir(self._path)
         return snapshots
 
     # ---- the batches ----
@@ -260,6 +265,17 @@ class Recovery:
         if min(producers_from, epochs_from) < found.end_offset:
             aborted = replay(found.history, producers_from, found.producers, found.epochs, epochs_from)
         self._restore_aborted(found.history, aborted, verified_from)
+        self._prefer_later_snapshot(found, producers_from if newest else -1)
+
+    def _prefer_later_snapshot(self, found: RecoveredLog, used_offset: int) -> None:
+        """Compaction and retention do not wait for the recovery point, so the replay may have missed batches that a
+        later snapshot still has."""
+        if max(found.snapshots.offsets, default=-1) <= used_offset:
+            return
+        offset, producers = found.snapshots.newest(found.end_offset) or (-1, ProducerStates())
+        if offset > used_offset and len(producers):
+            replay(found.history, offset, producers, found.epochs, found.end_offset)
+            found.producers = producers
 
     def _load_epochs(self) -> LeaderEpochs | None:
         path = f"{self._path}/{EPOCHS_FILE}"

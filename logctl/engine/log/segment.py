@@ -10,23 +10,29 @@ Theory of operation. A segment holds no descriptor: it borrows one from `OpenFil
 and lets go of the others, so thousands of partitions share a bounded number. `size` is what the file holds; while
 batches are staged, `staged_size` is ahead of it. The index of the segment being written is in memory (`growing`); a
 sealed segment has it in its files alone.
+
+An *unstamped* batch lacks its max timestamp, so the time index does not know its records. Producers' batches get that
+field when they are appended, but earlier versions of logctl stored them as they came: `newest_record_ms` finds these.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final
 
 from logctl.engine.log import index
 from logctl.engine.log.checkpoints import set_aside
 from logctl.engine.log.disk import Disk, File
 from logctl.engine.log.scan import Scanner
-from logctl.wire.records import LENGTH_PREFIX_BYTES
+from logctl.wire.errors import WireError
+from logctl.wire.records import LENGTH_PREFIX_BYTES, lacks_max_timestamp, read_header, summarize_records
 
 SUFFIXES: Final = (".log", ".index", ".timeindex", ".txnindex", ".snapshot")
 MAX_RELATIVE_OFFSET: Final = (1 << 31) - 1
 UNKNOWN: Final = -2
 _COPY_BYTES: Final = 1 << 20
+_SEARCHED_AT_ONCE_BYTES: Final = 1 << 20
 
 
 class OpenFiles:
@@ -61,6 +67,8 @@ class Segment:
     __slots__ = (
         "_files",
         "_path",
+        "_unstamped_from",
+        "_unstamped_ms",
         "base",
         "created_ms",
         "exists",
@@ -88,6 +96,9 @@ class Segment:
         self.since_index = 0
         self.max_timestamp = self.first_timestamp = UNKNOWN if size else -1
         self.max_timestamp_offset = base
+        self._unstamped_from = 0 if size else None
+        """The position from which unstamped batches may lie that `_unstamped_ms` does not cover."""
+        self._unstamped_ms = -1
 
     @property
     def open_files(self) -> OpenFiles:
@@ -105,6 +116,10 @@ class Segment:
         file = self._files.get(self._path + ".log", not self.exists)
         self.exists = True
         return file
+
+    def modified_ms(self) -> int:
+        """When the .log file was last written. Raises DiskFault."""
+        return self._files.disk.modified_ms(self.path(".log"))
 
     def release(self) -> None:
         self._files.forget(self._path + ".log")
@@ -124,6 +139,11 @@ class Segment:
             self.growing.add(last_offset - base, position, self.max_timestamp, self.max_timestamp_offset - base)
             self.since_index = 0
         self.since_index += size
+
+    def note_unstamped(self) -> None:
+        """An unstamped batch is about to be written."""
+        if self._unstamped_from is None:
+            self._unstamped_from = self.size
 
     def index_is_full(self, index_bytes: int) -> bool:
         return self.growing is not None and self.growing.is_full(index_bytes)
@@ -195,6 +215,8 @@ class Segment:
         if self.growing is None and not self.load_index():
             self.begin()
         self.size = self.staged_size = position
+        if self._unstamped_from is not None:
+            self._unstamped_from = min(self._unstamped_from, position)
         if not position:
             self.begin()
             self.first_timestamp = -1
@@ -269,6 +291,27 @@ class Segment:
             self.max_timestamp, relative = entry or (-1, 0)
             self.max_timestamp_offset = self.base + relative
         return self.max_timestamp
+
+    def newest_record_ms(self, cutoff_ms: int) -> int | None:
+        """`largest_timestamp`, to be compared with `cutoff_ms`. Where the time index lies before the cutoff but the
+        file was written since, unstamped batches count too. They are searched a portion at a time: None means that
+        another call is needed. Raises DiskFault."""
+        known_ms = max(self.largest_timestamp(), self._unstamped_ms)
+        position = self._unstamped_from
+        if position is None or not self.size or known_ms >= cutoff_ms or self.modified_ms() < cutoff_ms:
+            return known_ms
+        file = self.file()
+        for at, header in Scanner(file, position, self.size, next_offset=self.base, check=False):
+            if at - position >= _SEARCHED_AT_ONCE_BYTES:
+                self._unstamped_from = at
+                return None
+            if header[12] > 0 and lacks_max_timestamp(header[5], header[7], header[8]):
+                batch = file.pread(header[1] + LENGTH_PREFIX_BYTES, at)
+                with suppress(WireError):  # malformed records have no timestamps
+                    latest_ms = summarize_records(batch, read_header(batch)).max_timestamp
+                    self._unstamped_ms = max(self._unstamped_ms, latest_ms)
+        self._unstamped_from = None if self.staged_size == self.size else self.size
+        return max(known_ms, self._unstamped_ms)
 
     def earliest_timestamp(self) -> int:
         """The timestamp that the age of the segment is counted from: its first batch's; -1 if it has none."""

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from logctl.engine.log.config import FOREVER_MS, LogConfig
+from logctl.engine.log.config import LogConfig
 from logctl.wire import compression, errors, records
 from logctl.wire.errors import WireError
-from logctl.wire.records import BatchHeader, CorruptBatch, InvalidRecord, check_batch
+from logctl.wire.records import BatchHeader, CorruptBatch, InvalidRecord, RecordSummary, check_batch
 
 CLIENT: Final = "client"
 REPLICATION: Final = "replication"
@@ -49,8 +49,11 @@ def split(view: memoryview) -> list[tuple[int, BatchHeader]]:
     return found
 
 
-def check_from_client(view: memoryview, headers: list[tuple[int, BatchHeader]], config: LogConfig, now_ms: int) -> None:
-    """Raise WireError when the batch of a producer is not allowed."""
+def admit_from_client(
+    view: memoryview, headers: list[tuple[int, BatchHeader]], config: LogConfig, now_ms: int
+) -> BatchHeader:
+    """Check a producer's batch, and correct its max timestamp and timestamp type in place; returns the header as it is
+    then. Raises WireError when the batch is not allowed."""
     if len(headers) != 1:
         raise InvalidRecord("A produce request carries exactly one record batch for each partition")
     header = headers[0][1]
@@ -59,9 +62,21 @@ def check_from_client(view: memoryview, headers: list[tuple[int, BatchHeader]], 
     check_size(header, config)
     _check_header_from_client(header)
     batch = view[: header.length]
+    if config.message_timestamp_type != "CreateTime":
+        if config.compacts:
+            _check_keys(records.summarize_records(batch, header))
+        if header.has_log_append_time:
+            raise WireError(errors.INVALID_TIMESTAMP, "Producers may not mark records with the broker's time")
+        return header
+    summary = records.summarize_records(batch, header)
     if config.compacts:
-        _check_keys(batch)
-    _check_timestamps(batch, header, config, now_ms)
+        _check_keys(summary)
+    max_timestamp = max(summary.max_timestamp, records.NO_TIMESTAMP)
+    if header.max_timestamp != max_timestamp or header.has_log_append_time:
+        records.stamp_max_timestamp(batch, max_timestamp, log_append_time=False)
+        header = records.read_header(batch)
+    _check_timestamps(batch, summary, config, now_ms)
+    return header
 
 
 def check_size(header: BatchHeader, config: LogConfig) -> None:
@@ -87,22 +102,18 @@ def _check_header_from_client(header: BatchHeader) -> None:
         raise InvalidRecord(f"There is no compression with number {header.compression}")
 
 
-def _check_keys(batch: memoryview) -> None:
-    keyless = records.keyless_records(batch)
+def _check_keys(summary: RecordSummary) -> None:
+    keyless = summary.keyless
     if keyless:
         sentence = "A compacted topic takes only records with a key"
         refused = [(index, sentence) for index in keyless[:_SHOWN_RECORDS]]
         raise RecordsRefused(errors.INVALID_RECORD, f"{sentence}; {len(keyless)} of this batch have none", refused)
 
 
-def _check_timestamps(batch: memoryview, header: BatchHeader, config: LogConfig, now_ms: int) -> None:
-    if config.message_timestamp_type != "CreateTime":
-        if header.has_log_append_time:
-            raise WireError(errors.INVALID_TIMESTAMP, "Producers may not mark records with the broker's time")
-        return
+def _check_timestamps(batch: memoryview, summary: RecordSummary, config: LogConfig, now_ms: int) -> None:
     latest = now_ms + config.message_timestamp_after_max_ms
     earliest = now_ms - config.message_timestamp_before_max_ms
-    if header.max_timestamp <= latest and config.message_timestamp_before_max_ms >= FOREVER_MS:
+    if earliest <= summary.min_timestamp and summary.max_timestamp <= latest:
         return
     refused = [
         (index, f"The timestamp {record.timestamp} is not between {earliest} and {latest}")

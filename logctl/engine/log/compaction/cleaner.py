@@ -48,6 +48,8 @@ from logctl.wire.records import LENGTH_PREFIX_BYTES, BatchHeader
 
 _WRITTEN_AT_ONCE_BYTES: Final = 1 << 20
 _READ_TOGETHER_BYTES: Final = 4 << 20
+_LAST_HORIZON_MS: Final = 1 << 62
+"""Never reached. Timestamps are stored relative to the horizon, and that difference must fit into 64 bits too."""
 _OF_TRANSACTIONS: Final = records.TRANSACTIONAL | records.CONTROL
 """Attributes of batches that take more than a look at their records. Most have none of them, and are recognised
 by that alone: properties and calls for each batch would take a quarter of a round."""
@@ -71,6 +73,8 @@ class _Writer:
         if not position:
             segment.first_timestamp = max_timestamp
         segment.note(last_offset, position, len(batch), max_timestamp)
+        if records.lacks_max_timestamp(header[5], header[7], max_timestamp):
+            segment.note_unstamped()
         self.waiting.append(batch)
         self.waiting_bytes += len(batch)
 
@@ -265,7 +269,7 @@ class _Filter:
 
     def _by_record(self, found: Sequence[FoundBatch]) -> Iterator[Buffer | None]:
         """What stays of batches of data, and of markers that decide nothing any more: these get a delete horizon."""
-        horizon_ms = self._plan.now_ms + self._plan.delete_retention_ms
+        horizon_ms = min(self._plan.now_ms + self._plan.delete_retention_ms, _LAST_HORIZON_MS)
         for batches, columns in read_together(found):
             headers = [header for header, _ in batches]
             offsets = columns.of_batches([header.base_offset for header in headers]) + columns.delta

@@ -17,6 +17,7 @@ from logctl.engine.log.config import FOREVER_MS
 if TYPE_CHECKING:
     from logctl.engine.log.disk import Disk
     from logctl.engine.log.log import Log
+    from logctl.engine.log.segment import Segment
 
 NOTHING: Final = 0
 ACTIVE_SEGMENT: Final = 1
@@ -58,7 +59,7 @@ def measure(log: Log, cleaned_to: int, stable_offset: int, now_ms: int) -> Dirti
         if end > stable_offset or segment.growing is not None:
             held_by = STABLE_OFFSET
             break
-        if is_dirty and config.min_compaction_lag_ms > 0 and _is_young(segment.largest_timestamp(), log, now_ms):
+        if is_dirty and config.min_compaction_lag_ms > 0 and _is_young(segment, now_ms - config.min_compaction_lag_ms):
             held_by = MIN_LAG
             break
         if is_dirty:
@@ -80,8 +81,9 @@ def measure(log: Log, cleaned_to: int, stable_offset: int, now_ms: int) -> Dirti
     )
 
 
-def _is_young(latest_ms: int, log: Log, now_ms: int) -> bool:
-    return latest_ms > now_ms - log.config.min_compaction_lag_ms
+def _is_young(segment: Segment, cutoff_ms: int) -> bool:
+    newest_ms = segment.newest_record_ms(cutoff_ms)
+    return newest_ms is None or newest_ms > cutoff_ms
 
 
 def plan_round(

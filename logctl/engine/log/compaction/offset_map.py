@@ -113,7 +113,7 @@ class OffsetMap:
             slots = self._probe(hashes, step)
             self._claim(slots, hashes)
             found = (self._hashes[slots] == hashes.first) & (self._second[slots] == hashes.second)
-            self._ends[slots[found]] = ends[found]  # of equal slots the last one stays
+            np.maximum.at(self._ends, slots[found], ends[found])
             left = np.flatnonzero(~found)
             hashes, ends = hashes.at(left), ends[left]
             step += 1
@@ -125,9 +125,10 @@ class OffsetMap:
             return
         wanted = slots[free]
         numbers = np.arange(1, len(free) + 1, dtype=np.uint32)
-        self._ends[wanted] = numbers
+        self._ends[wanted] = numbers  # of repeated slots any number may stay
         winners = self._ends[wanted] == numbers
         wanted, free = wanted[winners], free[winners]
+        self._ends[wanted] = 1  # taken, and not above any offset
         self._hashes[wanted] = hashes.first[free]
         self._second[wanted] = hashes.second[free]
         self.count += len(free)

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
-from logctl.engine.log.disk import Disk
+from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.scrub import Suspicion
 from logctl.engine.log.segment import Segment
 from logctl.wire.errors import CORRUPT_MESSAGE, UNKNOWN_SERVER_ERROR, WireError
@@ -115,5 +115,7 @@ def advanced(cleaning: Round) -> int | CleanedGroup | None:
     """`advance`, where a fault of the program is a WireError too: it may not end the node."""
     try:
         return cleaning.advance()
-    except (ArithmeticError, AssertionError, LookupError, MemoryError, TypeError, ValueError) as error:
+    except (DiskFault, WireError):
+        raise
+    except Exception as error:
         raise WireError(UNKNOWN_SERVER_ERROR, f"this is a fault of the node: {error!r}") from error
