@@ -6,18 +6,20 @@ from typing import Any
 
 import pytest
 from admin.test_consumer import ScriptedLogs, cluster, logs  # noqa: F401 - fixtures
+from support.logs import expired_marker
 from support.scripted import topic_id
 
 from logctl.admin.cluster.client import Client, parse_addresses
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster
+from logctl.admin.records.aborted import batches_read
 from logctl.admin.records.batch_reader import Batches, BatchReader, PositionMoved
 from logctl.admin.records.consumer import ConsumeOptions
 from logctl.admin.records.verify import FINDINGS_KEPT, PartitionCheck
 from logctl.wire import errors
 from logctl.wire.checksum import crc32c
 from logctl.wire.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData
-from logctl.wire.records import CRC_START, NewRecord, build_batch, end_txn_marker
+from logctl.wire.records import CRC_START, NewRecord, build_batch, end_txn_marker, read_header
 
 PRODUCER = {"producer_id": 7, "producer_epoch": 0}
 
@@ -218,3 +220,9 @@ def _trimmed(logs: ScriptedLogs) -> Any:  # noqa: F811
     held.first, held.batches = 2, held.batches[2:]
     gone = PartitionData(partition_index=0, error_code=errors.OFFSET_OUT_OF_RANGE)
     return FetchResponse(responses=[FetchableTopicResponse(topic="t", topic_id=topic_id("t"), partitions=[gone])])
+
+
+def test_the_header_of_an_expired_marker_is_no_finding_and_is_skipped_by_readers() -> None:
+    assert problems(checked(expired_marker(7), batch(1), compacted=True)) == []
+    answer = PartitionData(records=bytes(expired_marker(7) + batch(1)))
+    assert [is_data for _, _, is_data in batches_read(answer, read_header)] == [False, True]

@@ -224,7 +224,7 @@ class PartitionCheck:
             self._find(header.base_offset, "sequence", what)
 
     def _check_control(self, header: BatchHeader, batch: memoryview, records: list[Record] | None) -> None:
-        if records is None:
+        if not records:  # unreadable, or the header that compaction leaves of an expired marker
             return
         try:
             kind, _ = control_type(batch)

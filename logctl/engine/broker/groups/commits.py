@@ -13,6 +13,7 @@ from logctl.engine.broker.groups.classic import ClassicGroup, ClassicGroupState
 from logctl.engine.broker.groups.consumer import ConsumerGroup, ConsumerGroupMember
 from logctl.engine.broker.groups.coordinator_result import CoordinatorResult, RequestContext
 from logctl.engine.broker.groups.offsets import Committed, CommittedOffsets, Expiry
+from logctl.engine.log.config import FOREVER_MS
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.offset_commit import (
@@ -48,7 +49,9 @@ PartitionCheck = Callable[[OffsetCommitRequestTopic, int], None]
 
 
 def _expiry(result: CoordinatorResult, request: OffsetCommitRequest) -> int:
-    return UNSET if request.retention_time_ms == UNSET else result.now_ms + request.retention_time_ms
+    if request.retention_time_ms == UNSET:
+        return UNSET
+    return min(result.now_ms + request.retention_time_ms, FOREVER_MS)
 
 
 def _anything(_topic: OffsetCommitRequestTopic, _partition: int) -> None:

@@ -124,7 +124,7 @@ class CoordinatorPartition:
         header = read_batch_header(batch)
         self._position = header.base_offset + header.last_offset_delta + 1
         if header.is_control:
-            if header.producer_id >= 0:
+            if header.producer_id >= 0 and header.count:  # compaction leaves the header of an expired marker
                 self.shard.replay_marker(header.producer_id, control_type(batch)[0] == CONTROL_COMMIT)
             return
         producer_id = header.producer_id if header.is_transactional else -1
