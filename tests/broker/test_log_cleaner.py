@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import errno
+import struct
 from pathlib import Path
 
 import pytest
 from support.assembled import Assembled
 from support.compaction import committed, table
-from support.topics import alter, create, produce
+from support.topics import alter, create, delete, produce
 
 from logctl.engine.broker.partitions.log_cleaner import CleanerSettings, CleaningTask
 from logctl.engine.broker.partitions.log_dirs import LogPosition
@@ -240,10 +241,50 @@ def test_a_trigger_is_answered_for_each_partition(node: Assembled) -> None:
 
 def test_a_fault_of_the_cleaner_ends_the_round_and_is_named(node: Assembled, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(cleaning: Cleaning) -> None:
-        raise IndexError("planted")
+        raise struct.error("planted")
 
     monkeypatch.setattr(Cleaning, "advance", fail)
     replica = update(node, 5)
     node.pass_time(BACKOFF_MS)
-    assert "this is a fault of the node: IndexError('planted')" in node.said("compaction")[0]
+    assert "this is a fault of the node: error('planted')" in node.said("compaction")[0]
     assert not replica.log.is_being_cleaned
+
+
+def test_a_triggered_log_that_must_wait_does_not_hold_up_other_logs(node: Assembled) -> None:
+    create(node, "other", cleanup_policy="compact", segment_bytes="1048576")
+    waiting, other = update(node, 1), update(node, 3, "other")
+    waiting.high_watermark = 0
+    node.broker.cleaner.trigger(waiting, node.now_ms)
+    node.pass_time(BACKOFF_MS)
+    assert list(node.broker.cleaner.last) == [other]
+    assert node.broker.cleaner.is_triggered(waiting)
+
+
+@pytest.mark.parametrize("event", ["deleted", "truncated"])
+def test_a_trigger_ends_with_its_records(tmp_path: Path, event: str) -> None:
+    node = Assembled(tmp_path, {"log.cleanup.policy": "compact"})
+    create(node, "table")
+    replica = update(node, 1)
+    node.pass_time(1)
+    node.broker.cleaner.trigger(replica, node.now_ms)
+    delete(node, "table") if event == "deleted" else replica.cut(5)
+    node.pass_time(1)
+    assert not node.broker.cleaner.is_triggered(replica)
+
+
+def test_a_move_cancels_the_round_and_the_log_is_cleaned_in_its_new_directory(tmp_path: Path) -> None:
+    node = Assembled(tmp_path, {"log.dirs": f"{tmp_path}/a,{tmp_path}/b"})
+    create(node, "table", cleanup_policy="compact")
+    replica, cleaner, replicas = update(node, 3), node.broker.cleaner, node.broker.replicas
+    node.pass_time(1)
+    run, cleaner.run = cleaner.run, lambda task: None
+    cleaner.trigger(replica, node.now_ms)
+    node.pass_time(1)
+    replicas.move(replica, replicas.directories[1], node.now_ms)
+    node.pass_time(5)
+    cleaner.run = run
+    run(cleaner.task)
+    for _ in range(20):
+        node.pass_time(200)
+    assert replica.log.path == f"{tmp_path}/b/table-0"
+    assert [record.offset for record in committed(replica.log)] == list(range(20, 30))

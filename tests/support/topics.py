@@ -8,6 +8,7 @@ from support.broker_room import batch
 from logctl.engine.controller.configs import alter_configs
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest
+from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from logctl.wire.messages.incremental_alter_configs import (
     AlterableConfig,
     AlterConfigsResource,
@@ -20,6 +21,11 @@ def create(node: Assembled, name: str, partitions: int = 1, **configs: str) -> N
     given = [CreatableTopicConfig(key.replace("_", "."), value) for key, value in configs.items()]
     topic = CreatableTopic(name, partitions, 1, [], given)
     [result] = node.ask(CreateTopicsRequest(topics=[topic]), 7).topics
+    assert result.error_code == errors.NONE, result.error_message
+
+
+def delete(node: Assembled, name: str) -> None:
+    [result] = node.ask(DeleteTopicsRequest(topics=[DeleteTopicState(name=name)]), 6).responses
     assert result.error_code == errors.NONE, result.error_message
 
 

@@ -53,7 +53,7 @@ def handle(broker: Broker, request: Request[DeleteRecordsRequest], now_ms: int) 
         ]
     )
     try:
-        broker.replicas.notes.save_start_offsets([cut.replica for cut in cuts if cut.moved])
+        broker.replicas.notes.save_start_offsets([cut.replica for cut in cuts])
     except DiskFault as fault:
         return refused(request, WireError(errors.KAFKA_STORAGE_ERROR, fault.message))
     for cut in cuts:
@@ -71,7 +71,6 @@ class Cut(NamedTuple):
     replica: Replica
     offset: int
     leader_epoch: int
-    moved: bool
     result: DeleteRecordsPartitionResult
 
 
@@ -145,26 +144,24 @@ def _result(
             raise WireError(errors.INVALID_TOPIC_EXCEPTION)
         replica = replica_of(broker, topic, asked.partition_index)
         replica.check_serving()
-        moved = _cut(replica, asked.offset)
+        _cut(replica, asked.offset)
     except WireError as error:
         return _failed(asked, error.code)
     result = DeleteRecordsPartitionResult(asked.partition_index, replica.log.start_offset, errors.NONE)
     offset = replica.high_watermark if asked.offset == HIGH_WATERMARK else asked.offset
-    cuts.append(Cut(replica, offset, replica.leader_epoch, moved, result))
+    cuts.append(Cut(replica, offset, replica.leader_epoch, result))
     return result
 
 
-def _cut(replica: Replica, wanted: int) -> bool:
-    """Whether the beginning has moved. Raises WireError."""
+def _cut(replica: Replica, wanted: int) -> None:
+    """Raise the log's start offset. Raises WireError."""
     log = replica.log
     if log.config.compacts and not log.config.deletes:
         raise WireError(errors.POLICY_VIOLATION)
     offset = replica.high_watermark if wanted == HIGH_WATERMARK else wanted
     if not 0 <= offset <= replica.high_watermark:
         raise WireError(errors.OFFSET_OUT_OF_RANGE)
-    before = log.start_offset
     log.delete_before(offset)
-    return log.start_offset > before
 
 
 def _failed(asked: DeleteRecordsPartition, code: int) -> DeleteRecordsPartitionResult:

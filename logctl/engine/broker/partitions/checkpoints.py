@@ -99,19 +99,18 @@ class LogCheckpoints:
             self._say("disk", f"{fault.message}. {fault.hint}")
 
     def save_recovery_points(self, cut: Iterable[Replica]) -> list[tuple[Replica, DiskFault]]:
-        """Logs were cut: note at once how far they are on disk, before anything is appended to them.
+        """Logs were cut: lower their checkpoints at once, before anything is appended to them.
 
         Answers where the disk refuses: a replica of each such directory.
         """
         refused = []
         cut = list(cut)
         for replica in cut:
-            self._directory_of(replica).is_compacted_to(
-                LogPosition(replica.topic, replica.partition), replica.log.end_offset
-            )
+            self._directory_of(replica).lower(LogPosition(replica.topic, replica.partition), replica.log.written_end)
         for directory, replica in {self._directory_of(replica): replica for replica in cut}.items():
             try:
-                directory.note_arrival(self.bounds(directory))
+                directory.save_start_offsets(self.bounds(directory))
+                directory.save_corrections()
             except DiskFault as fault:
                 refused.append((replica, fault))
         return refused

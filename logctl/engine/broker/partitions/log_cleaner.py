@@ -7,12 +7,14 @@ served in between. The dirtiest log that is due is cleaned, one at a time, and t
 `run` lets it (a node uses a process) and comes back for each segment that is to be replaced: that happens here, between
 two requests, and takes a few renames.
 
-Left out are logs that move to another directory, since copy and log would lose different records, and logs that could
-not be cleaned: after a disk fault such a log is tried again later and later, after damage not before the next start or
-trigger. While a log is cleaned, retention leaves it alone.
+Left out are logs that move to another directory, and logs that could not be cleaned: after a disk fault such a log is
+tried again later and later, after damage not before the next start or trigger. A move also cancels a round under way,
+because the copy would keep records that the log's cleaner offset calls clean. While a log is cleaned, retention leaves
+it alone.
 
 `trigger` has a log cleaned whatever its dirty ratio, up to where it ends now. That takes a new segment, because the
-segment being written is never cleaned.
+segment being written is never cleaned. Triggered logs are measured more often and cleaned first; while they must wait,
+other logs are cleaned as usual. A trigger ends when its replica is removed, or its log is truncated.
 
 The segment being written is closed when its oldest record has waited for `max.compaction.lag.ms`, also where nothing is
 appended any more; in `__consumer_offsets` also when it has 8 MiB, whatever `segment.bytes` says, because a coordinator
@@ -23,7 +25,8 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica
@@ -46,6 +49,8 @@ _MEASURED_AT_ONCE: Final = 64
 _LOOKED_AT_AT_ONCE: Final = 2000
 _OFFSETS_TOPIC: Final = "__consumer_offsets"
 _TRIGGERED_PAUSE_MS: Final = 200
+_TRIGGERED_RANK: Final = 2.0
+"""Above every dirty ratio."""
 _FIRST_RETRY_MS: Final = 60_000
 _LAST_RETRY_MS: Final = 3_600_000
 _NEVER_MS: Final = 1 << 62
@@ -93,6 +98,7 @@ class CleaningTask:
     bound: int
     begun_ms: int
     cut_count: int
+    is_cancelled: bool = False
 
     @property
     def place(self) -> LogPosition:
@@ -102,6 +108,8 @@ class CleaningTask:
         """Work until the log's owner is needed. `rest` is told after each piece how much was read and written."""
         try:
             while isinstance(step := advanced(self.cleaning), int):
+                if self.is_cancelled:
+                    return None
                 rest(step)
         except (DiskFault, WireError) as problem:
             return problem
@@ -112,12 +120,9 @@ class CleaningTask:
 class _Survey:
     """The logs that are still to be measured, and the best of the others."""
 
-    left: deque[Replica] = field(default_factory=deque)
-    best: tuple[float, Replica, Dirtiness] | None = None
-
-    def offer(self, rank: float, replica: Replica, found: Dirtiness) -> None:
-        if self.best is None or rank > self.best[0]:
-            self.best = rank, replica, found
+    left: deque[Replica]
+    best: Replica | None = None
+    best_rank: float = 0.0
 
 
 class LogCleaner:
@@ -140,7 +145,8 @@ class LogCleaner:
         """The offset up to which cleaning of a log was requested."""
         self._survey: _Survey | None = None
         self._due_ms = 0
-        self._shedding: dict[Log, None] = {}
+        self._all_due_ms = 0
+        """When the next survey covers all logs, and not only the triggered ones."""
         self._now_ms = 0
 
     # ---- asking ----
@@ -165,28 +171,30 @@ class LogCleaner:
         log.roll(now_ms)
         self.failures.pop(replica, None)
         self._triggered[replica] = log.end_offset
-        self._survey, self._due_ms = None, now_ms
+        self._due_ms = now_ms
+        if self._survey is not None:
+            self._survey.left.append(replica)
 
     # ---- working ----
 
     def next_deadline_ms(self) -> int | None:
-        purges = [log.purge_due_ms or 0 for log in self._shedding]
         if self.task is None and self.settings.enabled and self._replicas.is_started:
-            purges.append(self._due_ms if self._survey is None else 0)
-        return min(purges, default=None)
+            return self._due_ms if self._survey is None else 0
+        return None
 
     def tick(self, now_ms: int) -> None:
         """Measure some logs, or begin a round."""
         if not self._replicas.is_started:
             return
         if not self._now_ms:
-            self._due_ms = now_ms + self.settings.backoff_ms
+            self._due_ms = self._all_due_ms = now_ms + self.settings.backoff_ms
         self._now_ms = now_ms
-        self._purge(now_ms)
+        if self.task is not None and not self._is_current(self.task):
+            self.task.is_cancelled = True
         if self.task is not None or not self.settings.enabled or now_ms < self._due_ms:
             return
         if self._survey is None:
-            self._survey = _Survey(deque(self._triggered or self._replicas))
+            self._survey = _Survey(self._to_survey(now_ms))
         survey = self._survey
         measured = 0
         for _ in range(min(_LOOKED_AT_AT_ONCE, len(survey.left))):
@@ -195,39 +203,69 @@ class LogCleaner:
                 return
         if not survey.left:
             self._survey = None
-            self._due_ms = now_ms + (_TRIGGERED_PAUSE_MS if self._triggered else self.settings.backoff_ms)
+            self._due_ms = min(self._all_due_ms, now_ms + _TRIGGERED_PAUSE_MS if self._triggered else _NEVER_MS)
             if survey.best is not None:
-                self._begin(*survey.best[1:], now_ms)
+                self._begin(survey.best, now_ms)
+
+    def _to_survey(self, now_ms: int) -> deque[Replica]:
+        for known in (self._triggered, self.failures, self.last):
+            for replica in [replica for replica in known if replica.removed]:
+                del known[replica]
+        if now_ms < self._all_due_ms:
+            return deque(self._triggered)
+        self._all_due_ms = now_ms + self.settings.backoff_ms
+        return deque(self._replicas)
 
     def _look_at(self, replica: Replica, survey: _Survey, now_ms: int) -> bool:
         """Measure a log if it may be cleaned now; whether that took any time."""
-        config = self._replicas.config_of(replica.topic)
-        failure = self.failures.get(replica)
-        if not config.compacts or (failure is not None and now_ms < failure.retry_ms):
-            self._triggered.pop(replica, None)
-            return False
-        if self._replicas.moves.of(replica) is not None or not (replica.awake or self._has_sealed_segments(replica)):
-            return False
-        try:
-            if self._needs_segment(replica, now_ms):
-                replica.log.roll(now_ms)
-            found = self.measure(replica, now_ms)
-        except (DiskFault, WireError):
-            found = None  # its directory fails: that is said, and handled, elsewhere
+        found = self._prepare(replica, now_ms)
         if found is None:
-            self._triggered.pop(replica, None)
-        elif replica in self._triggered:
+            return False
+        rank = 0.0
+        if replica in self._triggered:
             if found.bound > found.first_dirty_offset or found.bound >= self._triggered[replica]:
-                survey.offer(2.0, replica, found)
+                rank = _TRIGGERED_RANK
             elif found.held_by == MIN_LAG:
                 del self._triggered[replica]
-        elif found.is_due(config.min_cleanable_dirty_ratio):
-            survey.offer(found.ratio, replica, found)
+        elif found.is_due(replica.log.config.min_cleanable_dirty_ratio):
+            rank = found.ratio
+        if rank > survey.best_rank:
+            survey.best, survey.best_rank = replica, rank
         return True
+
+    def _prepare(self, replica: Replica, now_ms: int) -> Dirtiness | None:
+        """Roll the log if that is due, and measure it; None if it may not be cleaned now."""
+        if self._is_moving(replica):
+            return None
+        found = None
+        with suppress(DiskFault, WireError):  # a failing directory is reported and handled by the replica manager
+            if self._is_cleanable(replica, now_ms):
+                if self._triggered.get(replica, 0) > replica.log.end_offset:
+                    del self._triggered[replica]
+                if self._needs_segment(replica, now_ms):
+                    replica.log.roll(now_ms)
+                found = self.measure(replica, now_ms)
+        if found is None:
+            self._triggered.pop(replica, None)
+        return found
+
+    def _is_moving(self, replica: Replica) -> bool:
+        return self._replicas.moves.of(replica) is not None
+
+    def _is_cleanable(self, replica: Replica, now_ms: int) -> bool:
+        failure = self.failures.get(replica)
+        return (
+            replica.refusal not in _NOT_HERE
+            and self._replicas.config_of(replica.topic).compacts
+            and (failure is None or now_ms >= failure.retry_ms)
+            and (replica.awake or self._has_sealed_segments(replica))
+        )
 
     def _needs_segment(self, replica: Replica, now_ms: int) -> bool:
         """Whether the segment being written must be closed for its records to be cleaned in time."""
         active, lag_ms = replica.log.segments[-1], replica.log.config.max_compaction_lag_ms
+        if active.base < self._triggered.get(replica, 0):
+            return True  # the log has moved since the trigger, and the copy has other segments
         if replica.topic == _OFFSETS_TOPIC and active.size >= self.offsets_segment_bytes:
             return True
         return lag_ms < FOREVER_MS and active.size > 0 and 0 <= active.earliest_timestamp() < now_ms - lag_ms
@@ -241,7 +279,10 @@ class LogCleaner:
         path = directory.path_of(place)
         return directory.disk.exists(path) and len(segment_bases(directory.disk.listdir(path))) > 1
 
-    def _begin(self, replica: Replica, found: Dirtiness, now_ms: int) -> None:
+    def _begin(self, replica: Replica, now_ms: int) -> None:
+        found = self._prepare(replica, now_ms)  # again: a survey may take several ticks
+        if found is None:
+            return
         log, directory = replica.log, self._replicas.log_dir_of(replica)
         plan = plan_round(
             directory.disk,
@@ -265,44 +306,43 @@ class LogCleaner:
         """A round needs the log's owner."""
         if task is not self.task:
             return
-        if isinstance(outcome, CleanedGroup):
-            if self._replace(task, outcome, now_ms):
-                self.run(task)
-            else:
-                self._abandon(task)
-            return
-        if outcome is None:
+        if not self._is_current(task):
+            self._abandon(task)
+        elif isinstance(outcome, CleanedGroup):
+            self._replace(task, outcome, now_ms)
+        elif outcome is None:
             self._finish(task, now_ms)
         else:
             self._fail(task, outcome, now_ms)
 
     def _is_current(self, task: CleaningTask) -> bool:
-        """Whether the log is still the one that the round began with."""
+        """Whether the log is still the one that the round began with, and stays in its directory."""
         replica = task.replica
         return (
-            replica.awake
+            not task.is_cancelled
+            and not self._is_moving(replica)
+            and replica.awake
             and replica.log is task.log
             and replica.refusal not in _NOT_HERE
             and task.log.cut_count == task.cut_count
         )
 
-    def _replace(self, task: CleaningTask, group: CleanedGroup, now_ms: int) -> bool:
-        if not self._is_current(task):
-            return False
+    def _replace(self, task: CleaningTask, group: CleanedGroup, now_ms: int) -> None:
         try:
             replaced = task.log.replace_segments(group.replaced, group.cleaned, now_ms)
         except DiskFault as fault:
-            self._say("disk", f"{fault.message}. {fault.hint}")
+            self._fail(task, fault, now_ms)
             if task.log.failed is not None:
                 self._replicas.fail(task.directory, fault)
-            return False
-        self._shedding[task.log] = None
-        return replaced
+            return
+        if replaced:
+            self._replicas.retention.purge_later(task.log)
+            self.run(task)
+        else:
+            self._abandon(task)
 
     def _finish(self, task: CleaningTask, now_ms: int) -> None:
         self._end(task)
-        if not self._is_current(task):
-            return
         replica, stats, end_offset = task.replica, task.cleaning.stats, task.cleaning.end_offset
         task.directory.note_compacted(task.place, end_offset)
         took_ms = now_ms - task.begun_ms
@@ -312,14 +352,12 @@ class LogCleaner:
             self._triggered.setdefault(replica, task.bound)
         elif end_offset >= self._triggered.get(replica, _NEVER_MS):
             del self._triggered[replica]
-        self._due_ms = now_ms
+        self._due_ms = self._all_due_ms = now_ms
         sizes = f"{stats.before_bytes} bytes became {stats.after_bytes}"
         self._say("compaction", f"{task.log.name} is compacted up to offset {end_offset}: {sizes} in {took_ms} ms")
 
     def _fail(self, task: CleaningTask, problem: DiskFault | WireError, now_ms: int) -> None:
         self._abandon(task)
-        if not self._is_current(task):
-            return
         before = self.failures.get(task.replica)
         pause_ms = min(before.pause_ms * 2, _LAST_RETRY_MS) if before else _FIRST_RETRY_MS
         again = f"it is tried again in {pause_ms // 1000} s"
@@ -342,18 +380,6 @@ class LogCleaner:
     def _end(self, task: CleaningTask) -> None:
         self.task = None
         task.log.is_being_cleaned = False
-
-    def _purge(self, now_ms: int) -> None:
-        """Remove the files of replaced segments `file.delete.delay.ms` later."""
-        for log in list(self._shedding):
-            try:
-                log.purge_deleted(now_ms)
-            except DiskFault as fault:
-                self._say("disk", f"{fault.message}. {fault.hint}")
-                del self._shedding[log]
-                continue
-            if log.purge_due_ms is None:
-                del self._shedding[log]
 
     def close(self) -> None:
         """The node stops, and no round is running any more."""

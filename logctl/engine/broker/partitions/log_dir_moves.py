@@ -25,14 +25,13 @@ from logctl.engine.log.directory import remove_tree, retire_directory
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.log import REPLICATION, Log, OpenFiles
 from logctl.wire.errors import WireError
+from logctl.wire.records import HEADER_BYTES, read_header
 
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.pending_writes import Appends
     from logctl.engine.broker.partitions.replica import Replica
 
 _PIECE_BYTES: Final = 512 << 10
-_PAUSE_MS: Final = 2
-"""Between two pieces: requests come first."""
 _UNFLUSHED_BYTES: Final = 8 << 20
 """What may be copied before a flush is wanted; as much again may follow while it runs."""
 UNLIMITED: Final = (1 << 63) - 1
@@ -46,7 +45,6 @@ class LogDirMove:
     source: LogDir
     target: LogDir
     log: Log
-    begun: bool = False
     unflushed: int = 0
     marked_end: int = 0
 
@@ -65,7 +63,7 @@ class LogDirMove:
 
 
 class LogDirMoves:
-    """All moves of a node. `arrived(move, log)` is called when the replica's log is the new one."""
+    """All moves of a node. `arrived(move, log)` makes the copy the replica's log, or raises DiskFault."""
 
     def __init__(
         self,
@@ -87,6 +85,8 @@ class LogDirMoves:
         self._credited_ms = 0
         self._due_ms = 0
         self.bytes_per_second = UNLIMITED
+        self.pause_ms = 2
+        """Between two pieces: requests come first."""
 
     def __len__(self) -> int:
         return len(self._moves)
@@ -144,12 +144,11 @@ class LogDirMoves:
             return
         source, copy = replica.log, move.log
         try:
-            if copy.end_offset > source.end_offset:
-                copy.truncate_to(source.end_offset)
+            if copy.end_offset > source.written_end:
+                copy.truncate_to(source.written_end)
         except DiskFault as fault:
             self._say("move", f"{move.place.folder} does not move to {move.target.path}: {fault.message}")
             self.cancel(replica)
-        move.begun = move.begun and source.start_offset < source.end_offset
         move.unflushed, move.marked_end = 0, min(move.marked_end, copy.end_offset)
 
     def leave(self, directory: LogDir) -> None:
@@ -177,7 +176,7 @@ class LogDirMoves:
         """Copy a piece of each move, if the limit allows, and finish what is complete."""
         if not self._moves or now_ms < self._due_ms or not self._may_copy(now_ms):
             return
-        self._due_ms = now_ms + _PAUSE_MS
+        self._due_ms = now_ms + self.pause_ms
         for move in self.all():
             try:
                 self._advance(move, now_ms)
@@ -201,7 +200,7 @@ class LogDirMoves:
 
     def _advance(self, move: LogDirMove, now_ms: int) -> None:
         source = move.replica.log
-        if not move.begun or move.log.end_offset < source.start_offset:
+        if move.log.end_offset <= source.start_offset:
             self._begin_at_the_start(move, now_ms)
         if move.flushing and move.unflushed >= _UNFLUSHED_BYTES:
             return
@@ -214,11 +213,14 @@ class LogDirMoves:
         """The copy's first batch is the one that holds the log's first offset."""
         source = move.replica.log
         first = source.read(source.start_offset, 1, source.written_end)
-        move.log.truncate_fully_at(first.first_offset if first.length else source.start_offset, now_ms)
-        move.begun = True
+        offset = source.start_offset
+        if first.file is not None:
+            offset = min(offset, read_header(first.file.pread(HEADER_BYTES, first.position)).base_offset)
+        move.log.truncate_fully_at(offset, now_ms)
+        move.unflushed = move.marked_end = 0
 
     def _copy_piece(self, move: LogDirMove, source: Log, now_ms: int) -> None:
-        part = source.read(move.log.end_offset, _PIECE_BYTES, source.written_end)
+        part = source.read(max(move.log.end_offset, source.start_offset), _PIECE_BYTES, source.written_end)
         if part.file is None:
             return
         piece = bytearray(part.file.pread(part.length, part.position))
@@ -234,9 +236,13 @@ class LogDirMoves:
         """Between two requests: the copy becomes the log. Raises DiskFault, with the old log still in use."""
         replica, future = move.replica, move.log
         self._appends.dirty.discard(future)
+        future.take_producers(replica.log)
+        future.take_epochs(replica.log)
         future.close(clean=True)
         path = move.target.path_of(move.place)
+        move.target.expect(move.place, replica.log.start_offset)
         self._disk.rename(future.path, path)
+        future.path = path  # the folder that `cancel` removes
         self._disk.sync_dir(move.target.path)
         log = self._open(replica, path, now_ms, start_offset=replica.log.start_offset)
         assert log.end_offset == replica.log.end_offset, "the copy has every record"

@@ -5,6 +5,9 @@ orderly stop says that none must. Names of folders are Apache Kafka's: `orders-0
 `orders-0.<32 hex digits>-delete`, on its way in from another directory `...-future` or, set aside because the cluster
 knows nothing of it, `...-stray`.
 
+Checkpoints name a log by topic and partition, without the topic's id. So a line that no longer holds (`forget`,
+`lower`) must leave the files (`save_corrections`) before another folder gets that name, or the log grows again.
+
 A directory whose disk failed stays failed until the node is started anew: its replicas answer KAFKA_STORAGE_ERROR,
 and nothing more is written to it.
 """
@@ -17,11 +20,13 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from logctl.engine.log import checkpoints
+from logctl.engine.log.checkpoints import COMPACTED, HIGH_WATERMARKS, LOG_START_OFFSETS, RECOVERY_POINTS
 from logctl.engine.log.directory import is_retired
 from logctl.engine.log.disk import Disk
 
 _FOLDER: Final = re.compile(r"(?P<topic>[a-zA-Z0-9._-]{1,249})-(?P<partition>\d+)")
 _FUTURE: Final = re.compile(rf"{_FOLDER.pattern}\.[^.]+-future")
+_FILES: Final = (LOG_START_OFFSETS, COMPACTED, HIGH_WATERMARKS, RECOVERY_POINTS)
 METADATA_FOLDER: Final = "__cluster_metadata-0"
 
 
@@ -62,14 +67,12 @@ class LogDir:
         self.notes: list[str] = []
         self.broker_epoch = _epoch_of_the_last_stop(disk, path)
         self.clean = checkpoints.was_clean_shutdown(disk, path)
-        self._recovery_points = self._read(checkpoints.RECOVERY_POINTS)
-        self._starts = self._read(checkpoints.LOG_START_OFFSETS)
-        self._marks = self._read(checkpoints.HIGH_WATERMARKS)
-        self._compacted = self._read(checkpoints.COMPACTED)
-        self._compacted_changed = False
-
-    def _read(self, name: str) -> checkpoints.Offsets:
-        return checkpoints.read_offsets(self.disk, f"{self.path}/{name}", self.notes)
+        self._files = {name: checkpoints.read_offsets(disk, f"{path}/{name}", self.notes) for name in _FILES}
+        """The lines of each checkpoint file; for the files in `_outdated`, the lines that are still to be written."""
+        self._outdated: set[str] = set()
+        self._recovery_points = dict(self._files[RECOVERY_POINTS])
+        self._marks = dict(self._files[HIGH_WATERMARKS])
+        self._compacted = dict(self._files[COMPACTED])
 
     def begin(self) -> None:
         """The directory will be written to: what said that it was left in order goes. Raises DiskFault."""
@@ -83,7 +86,7 @@ class LogDir:
         return self._recovery_points.get(place, 0)
 
     def start_offset(self, place: LogPosition) -> int | None:
-        return self._starts.get(place)
+        return self._files[LOG_START_OFFSETS].get(place)
 
     def high_watermark(self, place: LogPosition) -> int:
         """As it was noted last; 0 when it never was."""
@@ -97,12 +100,38 @@ class LogDir:
         """Whether a log lacks something that an orderly stop had left."""
         return self.clean and end_offset < self.recovery_point(place)
 
-    def forget(self, place: LogPosition) -> None:
-        """What the checkpoints say of this log does not hold any more: it is gone, or another has its name."""
-        self._recovery_points.pop(place, None)
-        self._starts.pop(place, None)
-        self._marks.pop(place, None)
-        self.is_compacted_to(place, 0)
+    def forget(self, place: LogPosition, *, is_lost: bool = False) -> None:
+        """The log is gone. `is_lost`: its recovery point and high watermark stay in the files, so that a start before
+        the controller knows of the loss finds the loss again."""
+        for offsets in (self._recovery_points, self._marks, self._compacted):
+            offsets.pop(place, None)
+        for name in (LOG_START_OFFSETS, COMPACTED) if is_lost else _FILES:
+            if self._files[name].pop(place, None) is not None:
+                self._outdated.add(name)
+
+    def lower(self, place: LogPosition, end_offset: int) -> bool:
+        """The log ends at this offset; returns whether a file has a higher offset for it."""
+        for offsets in (self._recovery_points, self._marks, self._compacted):
+            if offsets.get(place, 0) > end_offset:
+                offsets[place] = end_offset
+        too_high = [name for name, offsets in self._files.items() if offsets.get(place, 0) > end_offset]
+        for name in too_high:
+            self._files[name][place] = end_offset
+        self._outdated.update(too_high)
+        return bool(too_high)
+
+    def expect(self, place: LogPosition, start_offset: int) -> None:
+        """A log is about to arrive from another directory: note durably where it begins. Raises DiskFault."""
+        self.forget(place)
+        if start_offset:
+            self._write(LOG_START_OFFSETS, {**self._files[LOG_START_OFFSETS], place: start_offset})
+        self.save_corrections()
+
+    def save_corrections(self) -> None:
+        """Write the files that `forget` and `lower` have changed. Raises DiskFault."""
+        for name in _FILES:
+            if name in self._outdated:
+                self._write(name, self._files[name])
 
     def compacted_to(self, place: LogPosition) -> int:
         """Up to which offset a log was cleaned, here or by Apache Kafka."""
@@ -111,13 +140,6 @@ class LogDir:
     def note_compacted(self, place: LogPosition, offset: int) -> None:
         """The log was cleaned up to this offset. The next checkpoint says so; losing it costs a round."""
         self._compacted[place] = offset
-        self._compacted_changed = True
-
-    def is_compacted_to(self, place: LogPosition, offset: int) -> None:
-        """Nothing from this offset on has been compacted: it was cut off, whatever Apache Kafka's cleaner had noted."""
-        if self._compacted.get(place, 0) > offset:
-            self._compacted[place] = offset
-            self._compacted_changed = True
 
     def bounds(self, place: LogPosition) -> Bounds:
         """Of a log that has not been opened since the start. What an orderly stop left is on disk to its end."""
@@ -145,28 +167,22 @@ class LogDir:
     def checkpoint(self, logs: Iterable[Bounds]) -> None:
         """Note how far each log is on disk, where it begins and what readers have seen. Raises DiskFault."""
         known = list(logs)
-        self._write(checkpoints.RECOVERY_POINTS, {log.place: log.recovery_point for log in known})
+        self._write(RECOVERY_POINTS, {log.place: log.recovery_point for log in known})
         self.save_start_offsets(known)
-        self._write(checkpoints.HIGH_WATERMARKS, {log.place: log.high_watermark for log in known})
-        if self._compacted_changed:
-            compacted = {LogPosition(*place): offset for place, offset in self._compacted.items() if offset}
-            self._write(checkpoints.COMPACTED, compacted)
-            self._compacted_changed = False
-
-    def note_arrival(self, logs: Iterable[Bounds]) -> None:
-        """A log came from another directory: note at once what its recovery needs. Raises DiskFault."""
-        known = list(logs)
-        self._write(checkpoints.RECOVERY_POINTS, {log.place: log.recovery_point for log in known})
-        if any(log.start_offset for log in known):
-            self.save_start_offsets(known)
+        self._write(HIGH_WATERMARKS, {log.place: log.high_watermark for log in known})
+        self._write(COMPACTED, {place: offset for place, offset in self._compacted.items() if offset})
 
     def save_start_offsets(self, logs: Iterable[Bounds]) -> None:
         """Note where each log begins. Raises DiskFault."""
-        self._write(checkpoints.LOG_START_OFFSETS, {log.place: log.start_offset for log in logs if log.start_offset})
+        self._write(LOG_START_OFFSETS, {log.place: log.start_offset for log in logs if log.start_offset})
 
-    def _write(self, name: str, offsets: dict[LogPosition, int]) -> None:
-        plain = {(place.topic, place.partition): offset for place, offset in offsets.items()}
-        checkpoints.write_offsets(self.disk, f"{self.path}/{name}", plain)
+    def _write(self, name: str, offsets: checkpoints.Offsets) -> None:
+        path = f"{self.path}/{name}"
+        if name in self._outdated or offsets != self._files[name] or not self.disk.exists(path):
+            self._files[name] = offsets
+            self._outdated.add(name)
+            checkpoints.write_offsets(self.disk, path, offsets)
+            self._outdated.remove(name)
 
     def mark_clean(self, broker_epoch: int) -> None:
         """Say that every log in it was closed in order. Raises DiskFault."""

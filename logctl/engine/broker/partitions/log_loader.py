@@ -36,6 +36,7 @@ from logctl.engine.log.log import Log
 from logctl.engine.log.restored_segments import set_aside_bases
 from logctl.engine.log.segment import OpenFiles
 
+_OF_ANOTHER_TOPIC: Final = "is what another topic of this name has left"
 _BARE: Final = {METADATA_FILE, EPOCHS_FILE}
 """What a folder holds as long as nothing was written to its log."""
 
@@ -99,9 +100,12 @@ class LogLoader:
         lying: dict[LogPosition, LogDir] = {}
         for directory in directories:
             for place in directory.logs():
+                topic = image.topics.get(place.topic)
+                if topic is not None and self._is_of_another_topic(directory.path_of(place), topic.topic_id):
+                    self.set_aside(place, directory, _OF_ANOTHER_TOPIC)
+                    continue
                 other = lying.setdefault(place, directory)
                 if other is not directory:
-                    topic = image.topics.get(place.topic)
                     partition = topic.partitions.get(place.partition) if topic is not None else None
                     is_held = partition is not None and node_id in partition.replicas
                     named = partition.directory_of(node_id) if partition is not None and is_held else None
@@ -109,6 +113,16 @@ class LogLoader:
                     lying[place] = kept
                     self.set_aside(place, spare, f"is in {kept.path} too")
         return lying
+
+    def _is_of_another_topic(self, path: str, topic_id: bytes) -> bool:
+        notes: list[str] = []
+        try:
+            known = read_topic_id(self._disk, path, notes)
+        except DiskFault:
+            return False  # opening the log reports the fault
+        for note in notes:
+            self._say("recovery", note)
+        return known not in (None, topic_id)
 
     def may_wait(self, place: LogPosition, directory: LogDir, *, found: bool) -> bool:
         """Whether the log need not be opened before it is used. Raises DiskFault."""
@@ -178,8 +192,8 @@ class LogLoader:
             if known == topic_id:
                 return
             if known is not None:
-                self.set_aside(place, directory, "is what another topic of this name has left")
-                directory.forget(place)
+                self.set_aside(place, directory, _OF_ANOTHER_TOPIC)
+        directory.save_corrections()
         prepare(self._disk, path, topic_id, notes)
         for note in notes:
             self._say("recovery", note)
@@ -192,6 +206,7 @@ class LogLoader:
         except DiskFault as fault:
             self._say("disk", f"{fault.message}. {fault.hint}")
             return
+        directory.forget(place)
         self._say("recovery", f"{place.folder} {why}: it was set aside as {target}")
 
     def keep_damaged(self, place: LogPosition, directory: LogDir) -> None:

@@ -15,7 +15,6 @@ renamed to `...-stray` and the node's log says so.
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from heapq import heappop, heappush
@@ -27,6 +26,7 @@ from logctl.engine.broker.partitions.damaged_replicas import DamagedReplicas
 from logctl.engine.broker.partitions.log_dir_moves import LogDirMove, LogDirMoves
 from logctl.engine.broker.partitions.log_dirs import LogDir, LogPosition
 from logctl.engine.broker.partitions.log_loader import LogLoader, LogSettings, log_config
+from logctl.engine.broker.partitions.log_retention import LogRetention
 from logctl.engine.broker.partitions.lost_replicas import LostReplicas
 from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.controller.delta import Delta
@@ -80,10 +80,8 @@ class ReplicaManager:
         self._now_ms = 0
         self._unmade: dict[Replica, None] = {}
         """Replicas whose folder does not exist yet."""
-        self._to_retain: deque[Replica] = deque()
-        """Those that the present round of retention has not come to."""
         self._removals: list[tuple[int, str]] = []
-        self._shedding: dict[Log, None] = {}
+        self.retention = LogRetention(self._by_name, self._openings, waiting, say)
         self.moves = LogDirMoves(disk, self._files, appends, say, new_id, self._moved)
         self.unreported: dict[tuple[bytes, int], bytes] = {}
         """(topic id, partition) -> directory id of replicas that lie where the image does not have them yet."""
@@ -146,6 +144,7 @@ class ReplicaManager:
             yield
         for place, directory in lying.items():
             self._openings.set_aside(place, directory, "belongs to no topic of this cluster")
+        self._save_corrections()
         self._move_on(now_ms)
         self._retention_due_ms = now_ms + self._rules.retention_check_ms
         self._checkpoint_due_ms = now_ms + self._rules.checkpoint_ms
@@ -166,6 +165,7 @@ class ReplicaManager:
                 self._say("topic", f"{after.name} got {_count(opened, 'more partition')} here")
         if delta.configs:
             self._apply_configs(delta)
+        self._save_corrections()
         self._make_folders()
 
     def _apply_partitions(self, topic: TopicImage, known: Mapping[int, PartitionRegistration]) -> int:
@@ -218,6 +218,7 @@ class ReplicaManager:
             self._begin_anew(replica, partition)
         elif self.losses.end((replica.topic_id, replica.partition), partition):
             self.unreported[replica.topic_id, replica.partition] = self.log_dir_of(replica).directory_id
+            self._lower_checkpoints(self._by_name[replica.topic, replica.partition])
         if self.changed_roles is not None:
             self.changed_roles[replica] = None
 
@@ -242,7 +243,7 @@ class ReplicaManager:
         directory = found or self._choose(partition)
         is_lost = found is None and self.losses.is_certain(place, partition, directory, self.directories)
         if found is None:
-            directory.forget(place)
+            directory.forget(place, is_lost=is_lost)
         replica = Replica(
             topic.name,
             topic.topic_id,
@@ -271,8 +272,26 @@ class ReplicaManager:
         self._adopt(location, partition)
         if is_lost or (replica.awake and self.losses.is_cut(place, partition, directory, replica.log.written_end)):
             self._tell_loss(location)
+        elif replica.awake:
+            self._lower_checkpoints(location)
         if found is None and not replica.awake:
             self._unmade[replica] = None
+
+    def _lower_checkpoints(self, location: ReplicaLocation) -> None:
+        """A crash or a loss may have left the log shorter than its checkpoints say."""
+        replica, directory = location
+        end_offset = replica.log.flushed_end if replica.awake else directory.recovery_point(location.place)
+        if directory.lower(location.place, end_offset):
+            try:
+                directory.save_corrections()
+            except DiskFault as fault:
+                self._refuse(location, fault)
+
+    def _save_corrections(self) -> None:
+        """After a failure the next folder that is made in the directory tries again."""
+        for directory in self.directories:
+            if not directory.failed:
+                self._or_say(directory.save_corrections)
 
     def _tell_loss(self, location: ReplicaLocation) -> None:
         key = location.replica.topic_id, location.replica.partition
@@ -298,7 +317,9 @@ class ReplicaManager:
                 replica.closed_at,
                 takes_back=takes_back,
             )
-            if replica.size > 1 and location.directory.is_cut_short(location.place, log.written_end):
+            if replica.size == 1 and location.directory.lower(location.place, log.written_end):
+                location.directory.save_corrections()
+            if location.directory.is_cut_short(location.place, log.written_end):
                 log.close(clean=False)
                 self.damages.found_short(replica)
                 raise WireError(errors.KAFKA_STORAGE_ERROR)
@@ -356,23 +377,25 @@ class ReplicaManager:
             self.moves.begin(replica, source, target, now_ms)
 
     def _moved(self, move: LogDirMove, log: Log, now_ms: int) -> None:
+        """The copy takes no append while a crash could bring the old folder back."""
         replica = move.replica
-        old = replica.exchange(log)
-        self._shedding.pop(old, None)
+        try:
+            self._openings.keep_damaged(move.place, move.source)
+            gone = replica.log.retire(self.new_id().hex())
+            self._disk.sync_dir(move.source.path)
+        except DiskFault as fault:
+            log.close(clean=False)
+            self.fail(move.source, fault)
+            raise
+        heappush(self._removals, (now_ms + log.config.file_delete_delay_ms, gone))
+        self.retention.forget(replica.exchange(log))
         self._by_name[move.place] = ReplicaLocation(replica, move.target)
         move.target.note_compacted(move.place, move.source.compacted_to(move.place))
-        move.source.is_compacted_to(move.place, 0)
+        move.source.forget(move.place)
         move.source.held -= 1
         move.target.held += 1
         self.unreported[replica.topic_id, replica.partition] = move.target.directory_id
-        try:
-            self._openings.keep_damaged(move.place, move.source)
-            gone = old.retire(self.new_id().hex())
-            self._disk.sync_dir(move.source.path)
-            heappush(self._removals, (now_ms + log.config.file_delete_delay_ms, gone))
-            move.target.note_arrival(self.notes.bounds(move.target))
-        except DiskFault as fault:
-            self._say("disk", f"{fault.message}. {fault.hint}")
+        self._or_say(partial(move.target.checkpoint, self.notes.bounds(move.target)))
 
     def _delete(self, topic: TopicImage, now_ms: int) -> None:
         gone = []
@@ -423,7 +446,7 @@ class ReplicaManager:
         directory.forget(location.place)
         self.moves.cancel(replica)
         if replica.awake:
-            self._shedding.pop(replica.log, None)
+            self.retention.forget(replica.log)
 
     def _retire(self, location: ReplicaLocation, due_ms: int) -> None:
         """Take the log's name from its folder, and remove it when it is due. Raises DiskFault."""
@@ -466,28 +489,24 @@ class ReplicaManager:
         self._make_folders()
         if now_ms >= self._retention_due_ms:
             self._retention_due_ms = now_ms + self._rules.retention_check_ms
-            self._to_retain = deque(location.replica for location in self._by_name.values())
-        for _ in range(min(_PORTION, len(self._to_retain))):
-            self._apply_retention(self._to_retain.popleft(), now_ms)
+            self.retention.begin()
+        self.retention.tick(now_ms)
         if now_ms >= self._checkpoint_due_ms:
             self._checkpoint_due_ms = now_ms + self._rules.checkpoint_ms
             self.notes.begin()
         self.notes.tick()
         if self._removals:
             self._remove_due(now_ms)
-        if self._shedding:
-            self._purge_due(now_ms)
         self.moves.tick(now_ms)
 
     def next_deadline_ms(self) -> int | None:
         if not self.is_started:
             return None
-        if self._unmade or self._to_retain or self.notes.are_under_way:
+        if self._unmade or self.notes.are_under_way:
             return 0
         removals = [due_ms for due_ms, _ in self._removals[:1]]
-        purges = (log.purge_due_ms or 0 for log in self._shedding)
         moves = self.moves.next_deadline_ms()
-        due = min(self._retention_due_ms, self._checkpoint_due_ms, *removals, *purges)
+        due = min(self._retention_due_ms, self._checkpoint_due_ms, *removals, *self.retention.deadlines_ms())
         return due if moves is None else min(due, moves)
 
     def _make_folders(self) -> None:
@@ -501,50 +520,6 @@ class ReplicaManager:
                 self._openings.make_folder(location.place, replica.topic_id, location.directory)
             except DiskFault as fault:
                 self._refuse(location, fault)
-
-    def _apply_retention(self, replica: Replica, now_ms: int) -> None:
-        location = self._by_name.get((replica.topic, replica.partition))
-        if (
-            location is None
-            or location.replica is not replica
-            or location.directory.failed
-            or self._is_known_empty(location)
-        ):
-            return
-        try:
-            log = replica.log
-            start_offset = log.start_offset
-            log.roll_if_due(now_ms)
-            log.note_committed(replica.high_watermark)
-            for sentence in log.apply_retention(now_ms, replica.high_watermark):
-                self._say("retention", sentence)
-            log.expire_producers(now_ms)
-            if log.start_offset != start_offset:
-                self._waiting.stir(replica)
-        except DiskFault as fault:
-            self._say("disk", f"{fault.message}. {fault.hint}")
-        except WireError:
-            return  # it cannot be opened: that has been said
-        self._openings.log_notes(log)
-        if log.purge_due_ms is not None:
-            self._shedding[log] = None
-
-    def _is_known_empty(self, location: ReplicaLocation) -> bool:
-        """A log that was never opened and holds nothing need not be opened to let something go."""
-        bounds = location.directory.bounds(location.place)
-        return not location.replica.awake and bounds.start_offset >= bounds.recovery_point
-
-    def _purge_due(self, now_ms: int) -> None:
-        """Remove the files of segments that went `file.delete.delay.ms` ago."""
-        for log in list(self._shedding):
-            try:
-                log.purge_deleted(now_ms)
-            except DiskFault as fault:
-                self._say("disk", f"{fault.message}. {fault.hint}")
-                del self._shedding[log]
-                continue
-            if log.purge_due_ms is None:
-                del self._shedding[log]
 
     def _remove_due(self, now_ms: int) -> None:
         for _ in range(_PORTION):

@@ -1,0 +1,104 @@
+"""Retention of all logs of a node, a portion of them in each tick, and the delayed removal of segment files."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Final
+
+from logctl.engine.log.disk import DiskFault
+from logctl.wire.errors import WireError
+
+if TYPE_CHECKING:
+    from logctl.engine.broker.partitions.checkpoints import ReplicaLocation
+    from logctl.engine.broker.partitions.log_loader import LogLoader
+    from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
+    from logctl.engine.broker.partitions.replica import Replica
+    from logctl.engine.log.log import Log
+
+_PORTION: Final = 64
+"""Logs that one tick looks at: a few milliseconds."""
+
+
+class LogRetention:
+    """`locations` by topic and partition is the node's, and changes."""
+
+    def __init__(
+        self,
+        locations: Mapping[tuple[str, int], ReplicaLocation],
+        loader: LogLoader,
+        waiting: DelayedOperationPurgatory,
+        say: Callable[[str, str], None],
+    ) -> None:
+        self._locations = locations
+        self._loader = loader
+        self._waiting = waiting
+        self._say = say
+        self._unchecked: deque[Replica] = deque()
+        self._with_deleted_files: dict[Log, None] = {}
+
+    def begin(self) -> None:
+        """Check every log in the next ticks."""
+        self._unchecked = deque(location.replica for location in self._locations.values())
+
+    def purge_later(self, log: Log) -> None:
+        """Remove the log's `*.deleted` files once `file.delete.delay.ms` has passed."""
+        if log.purge_due_ms is not None:
+            self._with_deleted_files[log] = None
+
+    def forget(self, log: Log) -> None:
+        """The log's folder is removed as a whole."""
+        self._with_deleted_files.pop(log, None)
+
+    def deadlines_ms(self) -> list[int]:
+        return [0] if self._unchecked else [log.purge_due_ms or 0 for log in self._with_deleted_files]
+
+    def tick(self, now_ms: int) -> None:
+        for _ in range(min(_PORTION, len(self._unchecked))):
+            replica = self._unchecked.popleft()
+            if self._may_have_records(replica) and not self._apply(replica, now_ms):
+                self._unchecked.append(replica)
+                break
+        if self._with_deleted_files:
+            self._purge(now_ms)
+
+    def _may_have_records(self, replica: Replica) -> bool:
+        """A log that is not open and is known to be empty stays closed."""
+        if replica.removed or replica.fenced:
+            return False
+        location = self._locations[replica.topic, replica.partition]
+        bounds = location.directory.bounds(location.place)
+        return replica.awake or bounds.start_offset < bounds.recovery_point
+
+    def _apply(self, replica: Replica, now_ms: int) -> bool:
+        """Returns False when the log needs another tick."""
+        try:
+            log = replica.log
+        except WireError:
+            return True  # the failure to open the log is in the node's log already
+        start_offset = log.start_offset
+        try:
+            log.roll_if_due(now_ms)
+            log.note_committed(replica.high_watermark)
+            for sentence in log.apply_retention(now_ms, replica.high_watermark):
+                self._say("retention", sentence)
+            log.expire_producers(now_ms)
+            is_done = not log.is_reading_timestamps
+        except DiskFault as fault:
+            self._say("disk", f"{fault.message}. {fault.hint}")
+            is_done = True
+        if log.start_offset != start_offset:
+            self._waiting.stir(replica)
+        self._loader.log_notes(log)
+        self.purge_later(log)
+        return is_done
+
+    def _purge(self, now_ms: int) -> None:
+        logs, self._with_deleted_files = self._with_deleted_files, {}
+        for log in logs:
+            try:
+                log.purge_deleted(now_ms)
+            except DiskFault as fault:
+                self._say("disk", f"{fault.message}. {fault.hint}")
+            else:
+                self.purge_later(log)
