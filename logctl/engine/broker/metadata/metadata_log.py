@@ -252,7 +252,7 @@ class MetadataLog:
 
     def tick(self, now_ms: int) -> None:
         """Whatever is due in the quorum, and a snapshot whose time has come."""
-        if self.has_failed:
+        if self.has_failed or self.log.failed is not None:  # a single voter could not write its next election
             return
         self.raft.tick(now_ms)
         self._carry_out()
@@ -261,7 +261,7 @@ class MetadataLog:
             self._begin_snapshot()
 
     def next_deadline_ms(self) -> int | None:
-        if self.has_failed:
+        if self.has_failed or self.log.failed is not None:
             return None
         deadlines = (self.raft.deadline_ms, self.snapshots.due_ms())
         return min((due for due in deadlines if due is not None), default=None)
