@@ -17,7 +17,7 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import NamedTuple
 
-from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.__main__ import new_world
 from logctl.engine.simulation.world import SimulatedNodeWorld
 
 _COLUMNS = 5
@@ -34,9 +34,9 @@ class Outcome(NamedTuple):
         return f"{self.seed}\t{self.cpu_s:.2f}\t{self.virtual_s:.1f}\t{self.lines}\t{self.problem or 'kept'}"
 
 
-def play(nodes: int, minutes: float, events: int, seed: int) -> Outcome:
+def play(nodes: int, minutes: float, events: int, storage: bool, seed: int) -> Outcome:
     begun_s = time.process_time()
-    world = SimulatedNodeWorld(seed) if nodes == 1 else SimulatedCluster(seed, nodes)
+    world = new_world(seed, nodes, storage=storage)
     problem = ""
     try:
         world.run(events if isinstance(world, SimulatedNodeWorld) else minutes)
@@ -78,16 +78,20 @@ def main() -> int:
     parser.add_argument("--nodes", type=int, default=3, help="how many nodes (3)")
     parser.add_argument("--minutes", type=float, default=0.5, help="of several nodes: virtual time of each (0.5)")
     parser.add_argument("--events", type=int, default=150, help="of one node: how many events (150)")
+    parser.add_argument("--storage", action="store_true", help="compaction, retention and moves, for --minutes")
     parser.add_argument("--processes", type=int, default=1, help="how many at a time (1)")
     parser.add_argument("--journal", type=Path, help="where to write down what is done, and to go on from")
     given = parser.parse_args()
     length = f"{given.events} events" if given.nodes == 1 else f"{given.minutes} minutes"
+    if given.storage:
+        length = f"{given.minutes} minutes of storage"
     done = read_journal(given.journal, f"{given.nodes} nodes, {length}") if given.journal else []
     wanted = range(given.first, given.first + given.seeds)
     left = sorted(set(wanted) - {outcome.seed for outcome in done})
     outcomes = [outcome for outcome in done if outcome.seed in wanted]
     begun_s = time.monotonic()
-    for outcome in play_all(left, given.processes, partial(play, given.nodes, given.minutes, given.events)):
+    play_seed = partial(play, given.nodes, given.minutes, given.events, given.storage)
+    for outcome in play_all(left, given.processes, play_seed):
         outcomes.append(outcome)
         if given.journal:
             with given.journal.open("a") as journal:

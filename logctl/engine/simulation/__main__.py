@@ -1,5 +1,6 @@
 """Run one seed and print its trace as it happens: `python -m logctl.engine.simulation --seed N`, one node with
-`--events M`, several with `--nodes 3 --minutes 10`. Processor time goes to stderr."""
+`--events M`, several with `--nodes 3 --minutes 10`. `--storage` runs compaction, retention and moves instead.
+Processor time goes to stderr."""
 
 from __future__ import annotations
 
@@ -10,10 +11,17 @@ import traceback
 
 from logctl.engine.simulation.client_ledger import InvariantViolation
 from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.storage import StorageSimulation
 from logctl.engine.simulation.world import SimulatedNodeWorld
 
 EVENTS = 150
 MINUTES = 1.0
+
+
+def new_world(seed: int, nodes: int, *, storage: bool) -> SimulatedNodeWorld | SimulatedCluster:
+    if storage:
+        return StorageSimulation(seed, nodes)
+    return SimulatedNodeWorld(seed) if nodes == 1 else SimulatedCluster(seed, nodes)
 
 
 def main(arguments: list[str] | None = None) -> int:
@@ -23,9 +31,10 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--events", type=int, default=EVENTS, help=f"how many things happen to the node ({EVENTS})")
     parser.add_argument("--nodes", type=int, default=1, help="how many nodes (1)")
     parser.add_argument("--minutes", type=float, default=MINUTES, help=f"of several nodes: virtual time ({MINUTES})")
+    parser.add_argument("--storage", action="store_true", help="compaction, retention and moves, for --minutes")
     parser.add_argument("--last", type=int, default=0, help="print only so many lines of the end")
     given = parser.parse_args(arguments)
-    world = SimulatedNodeWorld(given.seed) if given.nodes == 1 else SimulatedCluster(given.seed, given.nodes)
+    world = new_world(given.seed, given.nodes, storage=given.storage)
     begun_s = time.process_time()
     if not given.last:
         print(*world.trace.lines, sep="\n")

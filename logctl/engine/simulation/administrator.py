@@ -61,9 +61,9 @@ class Administrator(SimulatedClient):
     def create(self, name: str, partitions: int) -> None:
         ledger = self.world.ledger
         ledger.perhaps[name] = partitions
-        config = CreatableTopicConfig("internal.segment.bytes", str(self.random.choice((3000, 12_000, 1 << 20))))
+        configs = [CreatableTopicConfig(*setting) for setting in self.configs().items()]
         replica_count = self.replica_count()
-        topic = CreatableTopic(name, partitions, replica_count, configs=[config])
+        topic = CreatableTopic(name, partitions, replica_count, configs=configs)
 
         def answered(response: Any) -> None:
             [one] = response.topics
@@ -77,6 +77,10 @@ class Administrator(SimulatedClient):
                 ledger.created(name, one.topic_id, partitions, replica_count)
 
         self.session.ask(CreateTopicsRequest(topics=[topic]), 7, answered)
+
+    def configs(self) -> dict[str, str]:
+        """The settings of a new topic."""
+        return {"internal.segment.bytes": str(self.random.choice((3000, 12_000, 1 << 20)))}
 
     def replica_count(self) -> int:
         return 1

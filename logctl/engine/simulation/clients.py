@@ -53,9 +53,10 @@ class SimulationContext(Network, Protocol):
     """What clients need of a simulation."""
 
     random: Random
-    ledger: ClientLedger
     trace: Trace
 
+    @property
+    def ledger(self) -> ClientLedger: ...
     @property
     def incarnation(self) -> int: ...
     def now_ms(self) -> int: ...

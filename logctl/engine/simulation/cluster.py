@@ -33,7 +33,7 @@ from logctl.engine.simulation.clock import VirtualLoop
 from logctl.engine.simulation.cluster_invariants import ClusterInvariants
 from logctl.engine.simulation.coordinator_invariants import CoordinatorInvariants
 from logctl.engine.simulation.disk import ProcessEnds
-from logctl.engine.simulation.faults import CLIENTS, FaultInjector
+from logctl.engine.simulation.faults import CLIENTS, EVENTS, FaultInjector
 from logctl.engine.simulation.machine import START_MS, Machine
 from logctl.engine.simulation.members import SimulatedMember
 from logctl.engine.simulation.network import ClientEnd, OutgoingEnd, ServerEnd
@@ -47,7 +47,6 @@ if TYPE_CHECKING:
 
 _TURN_S: Final = (0.02, 0.3)
 _EVENT_S: Final = (0.05, 2.5)
-_DOWN_S: Final = (0.01, 3.0)
 _RECOVERY_S: Final = 40.0
 _AT_ELECTIONS: Final = 0.1
 
@@ -55,6 +54,11 @@ _AT_ELECTIONS: Final = 0.1
 class SimulatedCluster:
     """`run` injects faults, lets the cluster recover and compares. All randomness comes from `random` and its
     children."""
+
+    ledger_type = ClientLedger
+    events: Mapping[str, int] = EVENTS
+    down_s = (0.01, 3.0)
+    """The shortest and the longest time between the end of a process and the next start."""
 
     def __init__(
         self, seed: int, nodes: int = 3, settings: Mapping[str, str] = {}, features: Mapping[str, int] = {}
@@ -69,7 +73,7 @@ class SimulatedCluster:
         self.loop = VirtualLoop()
         self.loop.set_exception_handler(self._exception)
         self.trace = Trace(self.loop.time)
-        self.ledger = ClientLedger()
+        self.ledger = self.ledger_type()
         self.problem: BaseException | None = None
         self.recovering = False
         self.node_ids = list(range(1, nodes + 1))
@@ -166,6 +170,9 @@ class SimulatedCluster:
             if not self.recovering and self.random.random() < _AT_ELECTIONS:
                 machine.later(self.random.choice((0.0, 0.01, 0.1)), partial(self._fail_briefly, machine))
 
+    def node_logged(self, machine: Machine, kind: str) -> None:
+        """A node has written an entry to its log."""
+
     def _fail_briefly(self, machine: Machine) -> None:
         """The power fails while it votes or has just learned of another epoch, and returns at once."""
         if machine.is_idle:
@@ -181,7 +188,7 @@ class SimulatedCluster:
         if node is not None:
             self.invariants.node_ended(machine.node_id, node)
             self.coordinator_invariants.node_ended(node)
-        self.loop.call_later(0.01 if self._soon else self.random.uniform(*_DOWN_S), self._start, machine)
+        self.loop.call_later(0.01 if self._soon else self.random.uniform(*self.down_s), self._start, machine)
         if not self.recovering and self.random.random() < 0.1:
             machine.disk.end_after(self.random.randint(0, 40), power=self.random.random() < 0.5)
 

@@ -357,7 +357,7 @@ def _bytes(log: Log, start: int, end: int) -> bytes:
 def _newest(log: Log, start: int, end: int) -> dict[bytes | None, Record]:
     """The last record of each key, which compaction never removes."""
     found = (record for _, data in batches_of(log, start, end) for record in iter_records(data))
-    return {record.key: record for record in found}
+    return {record.key: record for record in found if record.offset >= start}
 
 
 def batches_of(log: Log, start: int, end: int) -> Iterator[tuple[int, bytes]]:

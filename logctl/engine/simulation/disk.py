@@ -86,7 +86,7 @@ class _Rename:
         return self.path + path[len(self.source) :] if inside else path
 
     def apply(self, names: dict[str, _Inode]) -> None:
-        for path in [path for path in names if self.new(path) != path]:
+        for path in [path for path in names if path.startswith(self.source)]:
             names[self.new(path)] = names.pop(path)
 
     def touches(self, path: str) -> bool:

@@ -101,11 +101,15 @@ class FaultInjector:
         known = self._copying if lane == COPYING else self.cables
         return known[source, target], known[target, source]
 
+    @property
+    def is_paused(self) -> bool:
+        return self._world.time() < self._paused_until_s
+
     def inject(self) -> None:
         """Inject one event, where it is possible."""
-        if self._world.time() < self._paused_until_s:
+        if self.is_paused:
             return
-        event = self._random.choices(list(EVENTS), list(EVENTS.values()))[0]
+        event = self._random.choices(list(self._world.events), list(self._world.events.values()))[0]
         if event in _TO_ONE:
             machine = self._world.machines[self._random.choice(self._world.node_ids)]
             if machine.is_idle:

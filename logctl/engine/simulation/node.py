@@ -38,6 +38,8 @@ _LEAVE_S = 5.0
 _ROUNDING_S = 1e-6
 _OFFSETS_SEGMENT_BYTES = 2000
 """Small enough for compaction to be needed."""
+_MOVE_PAUSE_MS = 100
+"""Long enough for the move of a small log to outlast a round of compaction."""
 
 
 def _no_other_node(node_id: int, lane: str) -> OutgoingEnd:
@@ -222,6 +224,7 @@ class SimulatedNode:
         self.parts.metadata.snapshots.run = self._snapshot_aside
         self.broker.cleaner.run = self._clean_aside
         self.broker.cleaner.offsets_segment_bytes = _OFFSETS_SEGMENT_BYTES
+        self.broker.replicas.moves.pause_ms = _MOVE_PAUSE_MS
         self.server.tick_soon()
 
     def _connect_peers(self, dial: Dial, say: Callable[[str, str], None]) -> SimulatedPeers:
@@ -325,7 +328,7 @@ class SimulatedNode:
         """What a restart must recover from the logs: sequence numbers by log, and committed offsets by partition."""
         found: dict[str, Any] = {
             "producers": {
-                f"{one.topic}-{one.partition}": {
+                f"{one.topic}-{one.partition} ({one.topic_id.hex()})": {
                     producer_id: (state.epoch, state.batches)
                     for producer_id, state in one.log.producers.items()
                     if state.batches

@@ -22,9 +22,6 @@ from logctl.wire.messages.elect_leaders import ElectLeadersRequest, TopicPartiti
 LOOSE: Final = "u-"
 _PREFERRED: Final = 0
 _UNCLEAN: Final = 1
-_CHANGE_PROBABILITY: Final = 0.3
-"""In each turn."""
-_CHANGES: Final = {"reassign": 5, "cancel": 2, "elect": 4, "elect unclean": 2, "delete records": 3}
 _TOLERABLE: Final = frozenset(
     {
         errors.NO_REASSIGNMENT_IN_PROGRESS,
@@ -34,9 +31,15 @@ _TOLERABLE: Final = frozenset(
     }
 )
 
+Change = Callable[[ExpectedTopic, int], None]
+"""Sends a request about a partition of a topic."""
+
 
 class Reassigner(SimulatedClient):
     """`node_ids`: the nodes that may get replicas."""
+
+    change_probability = 0.3
+    """In each turn."""
 
     def __init__(self, world: SimulationContext, name: str, node_ids: list[int]) -> None:
         super().__init__(world, name)
@@ -44,17 +47,15 @@ class Reassigner(SimulatedClient):
 
     def act(self) -> None:
         topic = self.some_topic()
-        if self.finishing or self.session.pending or topic is None or self.random.random() > _CHANGE_PROBABILITY:
+        if self.finishing or self.session.pending or topic is None or self.random.random() > self.change_probability:
             return
         number = self.random.randrange(topic.partitions)
-        what = self.random.choices(list(_CHANGES), list(_CHANGES.values()))[0]
-        {
-            "reassign": self._reassign,
-            "cancel": self._cancel,
-            "elect": self._elect,
-            "elect unclean": self._elect_unclean,
-            "delete records": self._delete_records,
-        }[what](topic, number)
+        changes = self.changes()
+        self.random.choices(list(changes), list(changes.values()))[0](topic, number)
+
+    def changes(self) -> dict[Change, int]:
+        """The changes and their relative frequency."""
+        return {self._reassign: 5, self._cancel: 2, self._elect: 4, self._elect_unclean: 2, self._delete_records: 3}
 
     def _on_response(self, what: str, details: str, codes: Callable[[Any], list[int]]) -> Callable[[Any], None]:
         def answered(response: Any) -> None:

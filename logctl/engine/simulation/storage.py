@@ -1,0 +1,99 @@
+"""The storage simulation: a cluster of one node or several, whose logs are compacted, expired, trimmed and moved.
+
+Machines, network and the invariants of quorum and replication are those of `cluster.py`. The clients
+(`storage_clients.py`) use three topic names over and over, most faults end a process, and `storage_invariants.py` says
+which records a log may lose.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from random import Random
+from typing import Final
+
+from logctl.engine.broker.partitions.log_dirs import LogPosition
+from logctl.engine.simulation.clients import SimulatedClient
+from logctl.engine.simulation.cluster import SimulatedCluster
+from logctl.engine.simulation.machine import Machine
+from logctl.engine.simulation.storage_clients import (
+    LOG_DIRS,
+    IdempotentKeyedProducer,
+    KeyedProducer,
+    StorageOperator,
+    TopicRecreator,
+)
+from logctl.engine.simulation.storage_invariants import CleanerInvariant, StorageLedger
+
+_EVENTS: Final = {
+    "quiet": 20,
+    "power": 4,
+    "power soon": 8,
+    "kill": 4,
+    "kill soon": 6,
+    "stop": 4,
+    "power for all": 1,
+    "full disk": 1,
+    "bad write": 1,
+    "bad sync": 1,
+    "slow disk": 1,
+    "stop copying": 2,
+    "uneven replicas": 3,
+    "lose logs": 1,
+}
+_CRASH_AFTER: Final = {"retention": 0.3, "topic": 0.05, "move": 0.05, "compaction": 0.02}
+"""The probability of a crash soon after an entry of this kind in a node's log, before a checkpoint hides an error."""
+_CLEANER_CHECK_S: Final = 0.2
+
+
+class StorageSimulation(SimulatedCluster):
+    ledger: StorageLedger
+    ledger_type = StorageLedger
+    events = _EVENTS
+
+    def __init__(self, seed: int, nodes: int = 1) -> None:
+        choose = Random(f"storage {seed}").choice
+        settings = {
+            "log.dirs": ",".join(LOG_DIRS),
+            "log.cleanup.policy": choose(("delete", "compact")),
+            "log.retention.check.interval.ms": "250",
+            "replica.alter.log.dirs.io.max.bytes.per.second": choose(("300", "5000", "1000000")),
+            "replica.fetch.wait.max.ms": "500",
+        }
+        super().__init__(seed, nodes, settings)
+        self.down_s = (0.01, 0.2 if nodes == 1 else 2.0)
+        self._cleaner_invariant = CleanerInvariant()
+        self.loop.call_soon(self._check_cleaners)
+
+    def _create_clients(self) -> list[SimulatedClient]:
+        self.reassigner = StorageOperator(self, "operator", self.node_ids)
+        return [
+            TopicRecreator(self, "admin"),
+            KeyedProducer(self, "plain", -1),
+            IdempotentKeyedProducer(self, "idempotent"),
+            self.reassigner,
+        ]
+
+    def node_ticked(self, machine: Machine) -> None:
+        if machine.node is None:
+            return
+        machine.disk.now_ms = machine.now_ms()
+        self.ledger.now_ms = max(each.now_ms() for each in self.machines.values())
+        replicas = machine.node.broker.replicas
+        for replica in replicas:
+            if replica.awake and not replica.fenced:
+                place = LogPosition(replica.topic, replica.partition)
+                self.ledger.observe(replica, replicas.log_dir_of(replica).compacted_to(place))
+        super().node_ticked(machine)
+
+    def node_logged(self, machine: Machine, kind: str) -> None:
+        if self.random.random() < _CRASH_AFTER.get(kind, 0):
+            machine.later(self.random.choice((0.0, 0.02, 0.4)), partial(self._crash, machine))
+
+    def _crash(self, machine: Machine) -> None:
+        if machine.is_idle and not self.recovering and not self.faults.is_paused:
+            machine.end(self.random.choice(("kill", "power")))
+
+    def _check_cleaners(self) -> None:
+        self.loop.call_later(_CLEANER_CHECK_S, self._check_cleaners)
+        for machine in self.machines.values():
+            self._cleaner_invariant.check(machine, self.time())
