@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from logctl.tui.playbook_jobs import PlaybookJobRun
 
 _TIMEOUT_S: Final = 60.0
+_STOP_TIMEOUT_S: Final = 10.0
 _numbers: Final = count(1)
 
 
@@ -116,6 +117,13 @@ class Job:
         if self._session is not None:
             self._session.deadline.cancel()
         self._answered.set()
+
+    def stop(self) -> None:
+        """Cancel a running change, and wait until it has restored what it changed for a while."""
+        if self.state is JobState.RUNNING:
+            self._changed = lambda job: None
+            self.cancel()
+            self._thread.join(_STOP_TIMEOUT_S)
 
     # In the job's thread.
 

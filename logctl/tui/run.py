@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import signal
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -19,6 +20,7 @@ from logctl.tui.view import view_class
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.tui.jobs import Job
 
 _SWITCH_S: Final = 0.0005
 """So long a thread that reads may keep the interpreter from the screen; with Python's 5 ms keys are late."""
@@ -99,9 +101,31 @@ def _show(
         gc.freeze()
         sys.setswitchinterval(_SWITCH_S)
         try:
-            app.run()
+            with _stopping(app.jobs):
+                app.run()
         finally:
             frame.is_left = SameScreenDriver.has_left
+
+
+@contextmanager
+def _stopping(jobs: list[Job]) -> Iterator[None]:
+    """Stop the running jobs when the block ends, and before SIGTERM or SIGHUP ends the process."""
+
+    def terminate(number: int, frame: object) -> None:
+        signal.signal(number, signal.SIG_IGN)
+        for job in jobs:
+            job.stop()
+        signal.signal(number, signal.SIG_DFL)
+        signal.raise_signal(number)
+
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(number) is signal.SIG_DFL:
+            signal.signal(number, terminate)
+    try:
+        yield
+    finally:
+        for job in jobs:
+            job.stop()
 
 
 class _Relay:
