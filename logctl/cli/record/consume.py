@@ -5,7 +5,7 @@ What the command works with is imported when it runs: its help and its usage err
 
 from __future__ import annotations
 
-import re
+from collections.abc import Callable
 from enum import Enum
 from typing import TYPE_CHECKING, Annotated
 
@@ -132,12 +132,10 @@ def consume_command(
     filters = Filters(key, key_regex, grep, tuple(headers or ()), tombstones, invert)
     printed = _printed(form, shape, formatter, (key_form, value_form), null_value)
     span = "beginning" if from_beginning else start, stop
-    options = _options(session, span, partitions, at_most, isolation, follow, idle)._replace(
-        keep=filters.keep(), prepare=masked(session)
-    )
-    chosen, patterns = _topics(session, topics, named, include)
-    if patterns:
-        options = options._replace(wants_topic=lambda name: any(pattern.fullmatch(name) for pattern in patterns))
+    options = _options(session, span, partitions, at_most, isolation, follow, idle)
+    options = options._replace(keep=filters.keep(), prepare=masked(session))
+    chosen, matches = _topics(session, topics, named, include)
+    options = options._replace(wants_topic=matches)
     if group is not None:
         return consume_for(session, group, chosen, options, printed)
     return consume(session, chosen, options, printed, only_count=count)
@@ -145,16 +143,17 @@ def consume_command(
 
 def _topics(
     session: Session, topics: list[str] | None, named: str | None, include: str | None
-) -> tuple[list[str], list[re.Pattern[str]]]:
-    """The topics that are named or matched (internal topics only by name), and the patterns. Raises OperationFailed
-    when a pattern matches none."""
+) -> tuple[list[str], Callable[[str], bool] | None]:
+    """The topics that are named or matched (internal topics only by name), and a test for the names of later topics.
+    Raises OperationFailed when a pattern matches none."""
     import fnmatch
+    import re
 
     from logctl.admin.topics.topics import is_pattern
 
     given = topics_of(topics, named) if include is None or topics or named else []
     if include is None and not any(map(is_pattern, given)):
-        return given, []
+        return given, None
     try:
         expressions = {name: re.compile(fnmatch.translate(name)) for name in given if is_pattern(name)}
         if include is not None:
@@ -168,7 +167,7 @@ def _topics(
         if not matched:
             raise OperationFailed(f"no topic matches {pattern}", "see `logctl topic list`")
         chosen += matched
-    return list(dict.fromkeys(chosen)), list(expressions.values())
+    return list(dict.fromkeys(chosen)), lambda name: any(pattern.fullmatch(name) for pattern in expressions.values())
 
 
 def _options(
