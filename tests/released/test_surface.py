@@ -16,6 +16,7 @@ HERE: Final = Path(__file__).parent
 RELEASED: Final = json.loads((HERE / "surface.json").read_text(encoding="utf-8"))
 
 ON_PURPOSE: Final = {
+    "record offsets: --time: default": "max-timestamp as before; latest on a cluster that refuses max-timestamp",
     "--log-format: default": "a folder remembers the format that its nodes were started with; text where it has none",
     "--pattern: default": "literal as before, but a name such as ord* is refused unless --pattern says what it means",
     "--resource-pattern-type: default": "another spelling of --pattern",

@@ -11,6 +11,7 @@ from functools import cache
 from typing import Any
 
 import pytest
+from support.apache import classpath
 from support.messages import KINDS, OWN_APIS_FROM, Kind, every_version
 from support.oracle import Account, Question, apis_of_java, ask_java, differences, seeded
 
@@ -34,6 +35,12 @@ from logctl.wire.stored.framing import (
 pytestmark = [pytest.mark.java, pytest.mark.xdist_group("oracle")]
 
 TURNS = 6
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _jars() -> None:
+    """Without the jars, skip before thousands of messages are generated."""
+    classpath()
 
 
 @cache
