@@ -39,10 +39,14 @@ def removes_the_last_segment_file(patch: pytest.MonkeyPatch) -> None:
     """The successor gets a file only where retention itself has rolled the log."""
     genuine = Log._drop
 
+    def keep_only_the_producers(self: Log, segment: object) -> None:
+        self._snapshots.sync_newest()
+        self._disk.sync_dir(self.path)
+
     def drop(self: Log, count: int, reason: str, now_ms: int) -> str:
         with patch.context() as meanwhile:
             if count < len(self.segments):
-                meanwhile.setattr(Log, "_secure_successor", lambda self, segment: None)
+                meanwhile.setattr(Log, "_secure_successor", keep_only_the_producers)
             return genuine(self, count, reason, now_ms)
 
     patch.setattr(Log, "_drop", drop)
@@ -66,7 +70,7 @@ def keeps_the_trigger_of_a_removed_replica(patch: pytest.MonkeyPatch) -> None:
 
 STORAGE: dict[Plant, tuple[int, str]] = {
     keeps_the_checkpoints_of_a_deleted_topic: (0, "early"),
-    trusts_the_max_timestamp_of_a_producer: (0, "replay"),
+    trusts_the_max_timestamp_of_a_producer: (0, "early"),
     finishes_a_round_of_a_log_that_moves: (0, "clean"),
     removes_the_last_segment_file: (0, "offsets"),
     surveys_only_triggered_logs: (0, "due"),

@@ -57,6 +57,8 @@ class Machine:
         self.starts = 0
         self.faulty = False
         self.suspended = False
+        self.may_forget_producers = False
+        """The disk may have refused the only snapshot that knows batches which this process has removed."""
         self._world = world
         self._random = random
         self._dial = dial
@@ -295,6 +297,8 @@ class Machine:
         self._end(power=power)
 
     def _end(self, *, power: bool) -> None:
+        if self.may_forget_producers:
+            self._live, self.may_forget_producers = {}, False
         node, self.node = self.node, None
         self.suspended = False
         if node is not None:

@@ -76,6 +76,7 @@ class StorageSimulation(SimulatedCluster):
     def node_ticked(self, machine: Machine) -> None:
         if machine.node is None:
             return
+        machine.may_forget_producers |= machine.faulty
         machine.disk.now_ms = machine.now_ms()
         self.ledger.now_ms = max(each.now_ms() for each in self.machines.values())
         replicas = machine.node.broker.replicas

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
     from logctl.engine.log.log import Log
     from logctl.engine.simulation.machine import Machine
 
-_CLEANER_IDLE_S: Final = 1.2
-"""Four times log.cleaner.backoff.ms of the simulation."""
+_CLEANER_IDLE_S: Final = 0.7
+"""More than twice log.cleaner.backoff.ms of the simulation."""
 
 
 @dataclass(slots=True)
@@ -65,13 +65,13 @@ class StorageLedger(ClientLedger):
         files = cleaner_offset, log.cut_count, log.segments[:-1]
         if replica.high_watermark == committed.end_offset and self._compared.get(log) != files:
             self._compared[log] = files
-            self.check_log(partition, replica)
+            self.check_log(partition, replica, settled=False)
             keys = [record.key for record in _read(log, 0, cleaner_offset)]
             ensure(len(keys) == len(set(keys)), f"clean: {log.path} has a key twice below offset {cleaner_offset}")
 
     def _observe_leader(self, partition: Partition, replica: Replica, committed: _Committed) -> None:
         log, end, deleted = replica.log, committed.end_offset, self.cut_at_least.get(partition, 0)
-        ensure(log.end_offset >= end, f"offsets: {log.name} ends at {log.end_offset}, but {end} were committed")
+        _check_end(log, end)
         ensure(log.start_offset >= deleted, f"deleted: {log.name} begins at {log.start_offset}, below {deleted}")
         committed.leader_epoch = replica.leader_epoch
         if replica.high_watermark > end:
@@ -90,8 +90,11 @@ class StorageLedger(ClientLedger):
         committed.start_offset = log.start_offset
 
     def check_log(self, partition: Partition, replica: Any, *, settled: bool = True) -> None:
-        """Compare the records of a replica that has caught up with the committed ones."""
+        """Compare the records of a replica that has caught up with the committed ones. `settled`: there is no
+        other replica."""
         committed, log = self._committed.get(partition), replica.log
+        if committed is not None and settled:
+            _check_end(log, committed.end_offset)
         if committed is None or replica.high_watermark != committed.end_offset:
             return
         expected = committed.from_offset(log.start_offset)
@@ -135,6 +138,10 @@ def _is_due(broker: Any, replica: Replica, now_ms: int) -> bool:
         return False
     found = broker.cleaner.measure(replica, now_ms)
     return found is not None and bool(found.is_due(replica.log.config.min_cleanable_dirty_ratio))
+
+
+def _check_end(log: Log, end: int) -> None:
+    ensure(log.end_offset >= end, f"offsets: {log.name} ends at {log.end_offset}, but {end} were committed")
 
 
 def _read(log: Log, start: int, end: int) -> list[Record]:
