@@ -481,11 +481,13 @@ def _settle_memory() -> None:
 def _raise_file_limit() -> None:
     """Every partition keeps files open: ask for as many as the system allows."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if soft != hard:
+    wanted = 1 << 20 if hard == resource.RLIM_INFINITY else hard
+    while soft != resource.RLIM_INFINITY and wanted > soft:
         try:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+            return
         except (ValueError, OSError):
-            pass
+            wanted //= 2  # macOS has a maximum below its hard limit
 
 
 def _with_port_owner(error: UsageError, settings: Settings) -> LogctlError:

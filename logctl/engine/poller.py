@@ -2,7 +2,7 @@
 
 A tick ends when every readable connection has been handled. asyncio has `call_soon` for that, but runs its callbacks in
 the next iteration, after polling once more. The addition is in the selector, which asyncio lets one choose: whenever it
-reports ready descriptors, it reports one more at the end, an eventfd that is never really ready and whose reader is the
+reports ready descriptors, it reports one more at the end, a pipe that is never really ready and whose reader is the
 callback. That saves a poll and an iteration for each tick, most of what a single request costs the loop.
 """
 
@@ -15,7 +15,7 @@ from collections.abc import Callable
 from logctl.engine.event_loop import asyncio
 
 
-class _LastWord(selectors.EpollSelector):
+class _LastWord(selectors.DefaultSelector):
     """Reports the key `last`, if there is one, behind whatever is ready."""
 
     last: selectors.SelectorKey | None = None
@@ -33,12 +33,12 @@ class TickLoop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         self._last_word = _LastWord()
         super().__init__(self._last_word)
-        self._marker = -1
+        self._marker = self._marker_writer = -1
 
     def at_end_of_turn(self, callback: Callable[[], object]) -> None:
         """Run `callback` after all other callbacks of every iteration in which a descriptor was ready."""
         assert self._marker < 0, "one is enough"
-        self._marker = os.eventfd(0, os.EFD_CLOEXEC)
+        self._marker, self._marker_writer = os.pipe()
         self.add_reader(self._marker, callback)
         self._last_word.last = self._last_word.get_key(self._marker)
 
@@ -48,5 +48,6 @@ class TickLoop(asyncio.SelectorEventLoop):
             self._last_word.last = None
             self.remove_reader(self._marker)
             os.close(self._marker)
+            os.close(self._marker_writer)
             self._marker = -1
         super().close()

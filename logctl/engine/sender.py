@@ -20,6 +20,8 @@ TURN_BYTES_MAX: Final = 4 << 20
 _JOINED_BYTES_MAX: Final = 128 << 10
 _PARTS_MAX: Final = 512
 _RANGE_WEIGHT: Final = 200
+_MORE_FOLLOWS: Final[int] = getattr(socket, "MSG_MORE", 0)
+"""Linux only. Without the flag a response may take one more packet."""
 
 _bounce: Final = memoryview(bytearray(BOUNCE_BYTES))
 
@@ -99,7 +101,7 @@ def _read(part: FileRange, view: memoryview) -> None:
 
 def _send_run(sock: socket.socket, parts: list[Any], first: int, run: list[Any]) -> tuple[int, int]:
     """Send a run of buffers; the bytes sent and the index of the first part that is not sent entirely."""
-    more = socket.MSG_MORE if first + len(run) < len(parts) else 0
+    more = _MORE_FOLLOWS if first + len(run) < len(parts) else 0
     if len(run) == 1:
         sent = sock.send(run[0], more)
     elif sum(map(len, run)) <= _JOINED_BYTES_MAX:

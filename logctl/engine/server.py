@@ -54,9 +54,10 @@ _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _SWEEP_S: Final = 1.0
 _CLOCK_STEP_MS: Final = 1000
 _OUT_OF_DESCRIPTORS: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
+_IDLE_TIME_OPTIONS: Final = ("TCP_KEEPIDLE", "TCP_KEEPALIVE")  # of Linux, of macOS
 _KEEPALIVE: Final = (
     (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
-    (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 60),
+    *((socket.IPPROTO_TCP, getattr(socket, name), 60) for name in _IDLE_TIME_OPTIONS if hasattr(socket, name)),
     (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 15),
     (socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 4),
     (socket.IPPROTO_TCP, socket.TCP_NODELAY, 1),

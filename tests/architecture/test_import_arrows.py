@@ -13,13 +13,14 @@ ROOT = Path(__file__).parents[2] / "logctl"
 
 SHARED = {
     "logctl.errors", "logctl.files", "logctl.folders", "logctl.local", "logctl.local_cluster", "logctl.start_options",
-    "logctl.extras", "logctl",
+    "logctl.extras", "logctl.fsync", "logctl",
 }  # fmt: skip
 
 # A room is the longest of these prefixes that a module's name starts with. Each lists the rooms it may import.
 ARROWS = {
     "logctl": set(),
     "logctl.errors": set(),
+    "logctl.fsync": set(),
     "logctl.extras": set(),
     "logctl.folders": {"logctl.errors"},
     "logctl.local": {"logctl.errors", "logctl.folders"},
@@ -40,6 +41,7 @@ ARROWS = {
     "logctl.files": {"logctl.errors"},
     "logctl.security": {"logctl.extras", "logctl.wire", "logctl.files", "logctl.errors"},
     "logctl.engine.log": {
+        "logctl.fsync",
         "logctl.wire.records",
         "logctl.wire.checksum",
         "logctl.wire.compression",

@@ -40,6 +40,7 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Resource, State
 from logctl.errors import Declined, LogctlError, UsageError
 from logctl.folders import state_home
+from logctl.fsync import fsync
 from logctl.security.secrets import concealed
 
 _DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
@@ -102,7 +103,7 @@ class Journal:
                 line = b"\n" + line
             while line:
                 line = line[os.write(file, line) :]
-            os.fsync(file)
+            fsync(file)
         finally:
             os.close(file)
         if size == 0:
@@ -313,6 +314,6 @@ def _is_same_file(file: int, path: Path) -> bool:
 def _flush_folder(folder: Path) -> None:
     file = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        os.fsync(file)
+        fsync(file)
     finally:
         os.close(file)

@@ -31,6 +31,7 @@ from typing import Any, Final, NamedTuple
 from logctl.errors import UsageError
 from logctl.files.sizes import DOCUMENT_MAX_BYTES, read_stream
 from logctl.folders import NoHome, config_home
+from logctl.fsync import fsync
 
 GUARDS: Final = ("none", "confirm", "type-name", "read-only")
 COLOURS: Final = ("red", "green", "yellow", "blue", "magenta", "cyan", "white")
@@ -211,7 +212,7 @@ def _save(contexts: Contexts, place: Path) -> None:
         with open(descriptor, "w", encoding="utf-8") as file:
             file.write(text)
             file.flush()
-            os.fsync(file.fileno())
+            fsync(file.fileno())
         os.replace(temporary, place)
     except BaseException:
         temporary.unlink(missing_ok=True)

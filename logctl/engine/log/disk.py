@@ -21,6 +21,7 @@ from functools import cache
 from typing import Any, Protocol
 
 from logctl.errors import LogctlError
+from logctl.fsync import fsync
 
 Buffer = bytes | bytearray | memoryview
 
@@ -151,7 +152,7 @@ class RealFile:
 
     def sync(self) -> None:
         try:
-            os.fdatasync(self._fd)
+            fsync(self._fd, data_only=True)
         except OSError as error:
             raise _fault("Flushing", self.path, error) from None
 
@@ -258,7 +259,7 @@ class RealDisk:
                 file.write(data)
                 if durable:
                     file.flush()
-                    os.fsync(file.fileno())
+                    fsync(file.fileno())
             os.rename(temporary, path)
         except OSError as error:
             raise _fault("Writing", path, error) from None
@@ -269,7 +270,7 @@ class RealDisk:
         try:
             fd = os.open(path or ".", os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
             try:
-                os.fsync(fd)
+                fsync(fd)
             finally:
                 os.close(fd)
         except OSError as error:
