@@ -33,6 +33,7 @@ CLASSES: Final = {
     "kafka-features": "FeatureCommand",
     "kafka-transactions": "TransactionsCommand",
     "kafka-cluster": "ClusterTool",
+    "kafka-storage": "kafka.tools.StorageTool",
 }
 
 

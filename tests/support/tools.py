@@ -27,7 +27,8 @@ class Tools:
         self._program = JavaProgram("ApacheTools", compile_java([SOURCE]))
 
     def run(self, name: str, *args: str, stdin: str = "") -> ToolResult:
-        done = self._program.ask({"main": PACKAGE + name, "args": args, "stdin": stdin})
+        main = name if name.startswith("kafka.") else PACKAGE + name
+        done = self._program.ask({"main": main, "args": args, "stdin": stdin})
         return ToolResult(done["code"], done["out"], done["err"])
 
     def close(self) -> None:

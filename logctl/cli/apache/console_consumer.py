@@ -153,7 +153,7 @@ def _consume(session: Session, given: GivenOptions, writer: Writer, counted: lis
         return
     options = _consume_options(given)._replace(prepare=masked(session))
     if include := given.text("include"):
-        options = options._replace(wants_topic=re.compile(include.replace(",", "|")).fullmatch)
+        options = options._replace(wants_topic=topic_pattern(include).fullmatch)
     consumer = Consumer(session.cluster, topics, options)
     close = _open(session, _group(given), consumer)
     try:

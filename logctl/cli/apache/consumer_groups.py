@@ -105,16 +105,30 @@ def _check(given: GivenOptions) -> None:
         raise Misused(f"Command must include exactly one action: {', '.join(f'--{one}' for one in ACTIONS)}")
     if "describe" in given and len(given.one_of(("members", "offsets", "state"))) > 1:
         raise Misused("Option [describe] takes at most one of these options: [members], [offsets], [state]")
+    _check_combinations(given)
+
+
+def _check_combinations(given: GivenOptions) -> None:
+    for name in RESET_TARGETS:
+        if len(given.texts(name)) > 1:
+            raise Misused(f"Option --{name} can only be used with one value")
+    for name in ("shift-by", "to-offset"):
+        given.number(name)
+    for text in given.texts("topic"):
+        for number in text.partition(":")[2].split(","):
+            if number and not number.strip().isdecimal():
+                raise Misused(f"Invalid partition '{number}' specified in topic arg '{text}'")
     if "describe" in given and given.text("state") is not None:
         raise Misused("Option [describe] does not take a value for [state]")
     given.refuse("group", ("all-groups",))
-    given.refuse("topic", ("list", "describe", "delete", "all-topics"))
-    given.refuse("dry-run", ("delete", "delete-offsets"))
-    given.refuse("delete", ("state", "type"))
+    given.only_with(("topic",), "reset-offsets", "delete-offsets")
+    given.only_with(("dry-run",), "reset-offsets", "list", "describe")
+    given.only_with(("members", "offsets", "verbose"), "describe")
+    given.only_with(("state",), "list", "describe")
+    given.only_with(("type",), "list")
+    if "reset-offsets" in given and "all-topics" in given and "topic" in given:
+        raise Misused("Option --all-topics can only be used without --topic")
     given.warn_without((*RESET_TARGETS, "dry-run", "execute", "export", "all-topics"), "reset-offsets")
-    given.warn_without(("members", "offsets", "verbose"), "describe")
-    given.warn_without(("state",), "list", "describe")
-    given.warn_without(("type",), "list")
     given.warn_without(("group",), "describe", "delete", "reset-offsets", "delete-offsets")
 
 

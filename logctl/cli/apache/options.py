@@ -143,10 +143,10 @@ class GivenOptions:
                 raise Misused(f'Option "[{other}]" can\'t be used with option "[{used}]"')
 
     def only_with(self, names: Iterable[str], *others: str) -> None:
-        """Raises Misused for any of `names` without one of the others. For options that Apache's script ignores then,
-        and whose loss would change more, or protect less, than the command line says."""
+        """Raises Misused for any of `names` without one of the others. For options that Apache's script refuses then,
+        or whose loss would change more, or protect less, than the command line says."""
         for name in () if self.one_of(others) else self.one_of(names):
-            raise Misused(f"Option --{name} can only be used with --{' or --'.join(others)}", with_options=False)
+            raise Misused(f"Option --{name} can only be used with --{' or --'.join(others)}")
 
     def warn_without(self, names: Iterable[str], *others: str) -> None:
         """As `only_with` for options whose loss is harmless: existing scripts have them, and have to go on working."""

@@ -121,7 +121,7 @@ def _create(session: Session, given: GivenOptions) -> None:
         "partitions": _above_zero("partitions", given.number("partitions")),
         "replication_factor": _above_zero("replication factor", given.number("replication-factor")),
         "config": _settings(given.texts("config")),
-        "replica_assignment": given.text("replica-assignment"),
+        "replica_assignment": _assignment(given),
         "if_not_exists": "if-not-exists" in given,
     }
     there = topic_exists(session, name)
@@ -176,7 +176,7 @@ def _alter(session: Session, given: GivenOptions) -> None:
         elif wanted is not None and wanted < there:
             message = f"The topic {topic.name} currently has {there} partition(s); {wanted} would not be an increase."
         else:
-            placed = given.text("replica-assignment")
+            placed = _assignment(given)
             change(
                 session,
                 "topic add-partitions",
@@ -186,8 +186,15 @@ def _alter(session: Session, given: GivenOptions) -> None:
         raise ScriptFailure(message, "org.apache.kafka.common.errors.InvalidPartitionsException")
 
 
+def _assignment(given: GivenOptions) -> str | None:
+    text = given.text("replica-assignment")
+    return text and text.rstrip(",")
+
+
 def _only_new(assignment: str | None, there: int) -> str | None:
     """Apache's option lists all partitions, those that exist too."""
+    if assignment is not None and assignment.count(",") < there:
+        raise ScriptFailure(f"--replica-assignment must list the {there} existing partition(s), and then the new ones")
     return None if assignment is None else ",".join(assignment.split(",")[there:])
 
 

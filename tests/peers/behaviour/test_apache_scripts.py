@@ -5,6 +5,7 @@ The answers are recorded (support/record_scripts.py), so that no JVM runs here b
 
 from __future__ import annotations
 
+import itertools
 import json
 import re
 from collections.abc import Iterator
@@ -13,7 +14,7 @@ from pathlib import Path
 import pytest
 from support import dump_cases
 from support.command_runner import CommandResult, run_command
-from support.engine_matrix import APACHE, APACHE3, OURS, OURS3, MatrixCluster, only
+from support.engine_matrix import APACHE, APACHE3, OURS, OURS3, MatrixCluster, ReferenceClients, only
 from support.script_cases import ScriptAnswer, ScriptCase, answer, recorded, sections, write_files
 from support.waiting import wait_until
 
@@ -107,3 +108,33 @@ def test_a_password_is_accepted_with_a_warning_and_not_written_down(cluster: Mat
     assert any("scripted" in text for text in written)
     assert not any("plum-7" in text for text in written)
     assert run(*configs, "--delete-config", "SCRAM-SHA-256").code == 0
+
+
+@only(APACHE3)
+def test_partitions_that_the_cluster_refuses_are_reported_as_by_apache(
+    cluster: MatrixCluster, reference: ReferenceClients, folder: Path
+) -> None:
+    where, numbers = ("--bootstrap-server", cluster.bootstrap), itertools.count()
+    create = "kafka-topics", *where, "--create", "--topic"
+    alter = "kafka-configs", *where, "--alter", "--broker", "3"
+    assert run(*create, "mv-partly", "--replica-assignment", "1,1").code == 0
+    entries = [{"topic": "mv-partly", "partition": number, "replicas": [to]} for number, to in enumerate((3, 2))]
+    (folder / "plan.json").write_text(json.dumps({"version": 1, "partitions": entries}))
+    execute = "--execute", "--additional", "--reassignment-json-file", str(folder / "plan.json")
+
+    def is_cordoned() -> bool:
+        return run(*create, f"mv-partly-{next(numbers)}", "--replica-assignment", "3").code != 0
+
+    assert run(*alter, "--add-config", "cordoned.log.dirs=*").code == 0
+    try:
+        wait_until(is_cordoned, "the cordon")
+        done = run("kafka-reassign-partitions", *where, *execute)
+        describe = "kafka-topics", *where, "--describe", "--topic", "mv-partly"
+        wait_until(lambda: "Replicas: 2\tIsr" in run(*describe).out, "the other partition's move")
+        expected = reference.script("kafka-reassign-partitions", *execute, code=1)
+    finally:
+        run(*alter, "--delete-config", "cordoned.log.dirs")
+        wait_until(lambda: not is_cordoned(), "the end of the cordon")
+        run("kafka-topics", *where, "--delete", "--topic", "mv-partly.*")
+    assert done.code == 1
+    assert done.out[done.out.index("Error reassigning") :] in expected
