@@ -30,22 +30,26 @@ class Access:
     def __init__(self, tls: TlsSettings | None = None, login: SaslLogin | None = None) -> None:
         self.tls = tls
         self.login = login
-        self._context: ssl.SSLContext | None = None
+        self._contexts: list[ssl.SSLContext] = []
 
     def prepare(self) -> None:
         """Read what TLS needs from its files. Raises UsageError."""
-        if self.tls is not None and self._context is None:
-            from logctl.security.tls import client_context
+        if self.tls is not None and not self._contexts:
+            from logctl.security.tls import client_contexts
 
-            self._context = client_context(self.tls)
+            self._contexts = client_contexts(self.tls)
 
-    def channel(self, plain: socket.socket, host: str) -> Channel:
-        """A channel over a connected socket to `host`."""
+    @property
+    def key_count(self) -> int:
+        """How many keys there are to try. Python does not report which authorities a broker accepts."""
+        return len(self._contexts)
+
+    def channel(self, plain: socket.socket, host: str, attempt: int = 0) -> Channel:
+        """A channel over a connected socket to `host`. Each `attempt` shows the next key of the keystore."""
         if self.tls is None:
             return Channel(plain)
         self.prepare()
-        assert self._context is not None
-        return TlsChannel(plain, self._context, host, self.tls)
+        return TlsChannel(plain, self._contexts[attempt % self.key_count], host, self.tls)
 
 
 class Secured(NamedTuple):

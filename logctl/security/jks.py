@@ -26,29 +26,40 @@ class WrongPassword(ValueError):
     """The store, or a key in it, is protected by another password."""
 
 
+class KeyEntry(NamedTuple):
+    """In DER: a private key, None where no password was given, and its certificates, its own first."""
+
+    key: bytes | None
+    chain: tuple[bytes, ...]
+
+
 class JavaStore(NamedTuple):
-    """In DER. `chain` belongs to `key`, which is None in a truststore."""
+    """The entries of a JKS or PKCS#12 store."""
 
     trusted: tuple[bytes, ...]
-    chain: tuple[bytes, ...]
-    key: bytes | None
+    keys: tuple[KeyEntry, ...]
+
+    @property
+    def anchors(self) -> tuple[bytes, ...]:
+        """The certificates that Java trusts in a truststore: the rest of a key's chain is not among them."""
+        return (*self.trusted, *(entry.chain[0] for entry in self.keys if entry.chain))
 
 
 def read(data: bytes, password: str | None, key_password: str | None = None) -> JavaStore:
-    """Without a password nothing vouches for the content, as in Java, and there is no key. Raises WrongPassword, and
-    ValueError for data that is no whole store."""
+    """Without a password nothing vouches for the content, as in Java. Keys are read with `key_password` only. Raises
+    WrongPassword, and ValueError for data that is no whole store."""
     if password is not None:
         digest = hashlib.sha1(password.encode("utf-16-be") + _PEPPER + data[:-_DIGEST_BYTES]).digest()
         if not hmac.compare_digest(digest, data[-_DIGEST_BYTES:]):
             raise WrongPassword
     try:
-        return _entries(_Reader(data), key_password or password)
+        return _entries(_Reader(data), key_password)
     except error:
         raise ValueError("it is not complete") from None
 
 
 def _entries(reader: _Reader, password: str | None) -> JavaStore:
-    trusted, chain, key = [], list[bytes](), None
+    trusted, keys = [], []
     for _ in range(reader.count):
         tag = reader.number(4)
         reader.take(reader.number(2))  # its name
@@ -56,11 +67,10 @@ def _entries(reader: _Reader, password: str | None) -> JavaStore:
         if tag == 1:
             protected = reader.take(reader.number(4))
             certificates = [reader.certificate() for _ in range(reader.number(4))]
-            if key is None and password is not None:
-                key, chain = _revealed(protected, password), certificates
+            keys.append(KeyEntry(None if password is None else _revealed(protected, password), tuple(certificates)))
         else:
             trusted.append(reader.certificate())
-    return JavaStore(tuple(trusted), tuple(chain), key)
+    return JavaStore(tuple(trusted), tuple(keys))
 
 
 class _Reader:

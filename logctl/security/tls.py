@@ -2,7 +2,7 @@
 
 A store is known by its content, not by its name or its declared type: PEM by its armour, JKS by its magic number,
 anything else is taken for PKCS#12. The standard library speaks TLS and reads PEM; PKCS#12 is taken apart by
-`cryptography`, imported only then, and JKS by security/jks. JCEKS is refused with the line that converts it.
+security/pkcs12, imported only then, and JKS by security/jks. JCEKS is refused with the line that converts it.
 
 Private keys never touch a disk here: what did not come from a PEM file is handed to OpenSSL, which wants a file name,
 in memory where the system can do that (Linux), and otherwise in a file of mode 0600 that exists while it is read.
@@ -15,14 +15,14 @@ import os
 import re
 import ssl
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final, NamedTuple
 
 from logctl.errors import UsageError
 from logctl.files.sizes import KEYS_MAX_BYTES, read_file
 from logctl.files.text import decoded, encoding_of
-from logctl.security import jks
+from logctl.security import cipher_suites, jks
 from logctl.security.secrets import Secret
 
 _PEM: Final = re.compile(rb"-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----", re.DOTALL)
@@ -50,19 +50,28 @@ class TlsSettings(NamedTuple):
     check_host_name: bool = True
     check_certificate: bool = True
     versions: tuple[str, ...] = ()
+    cipher_suites: tuple[str, ...] = ()
 
 
-def client_context(settings: TlsSettings) -> ssl.SSLContext:
-    """The context of every connection to the cluster. Raises UsageError for what cannot be read."""
+def client_contexts(settings: TlsSettings) -> list[ssl.SSLContext]:
+    """A context for each key of the keystore, or one without a key. Raises UsageError for what cannot be read."""
+    if settings.identity is None:
+        return [_client_context(settings)]
+    contexts = []
+    for identity in _identities(settings):
+        contexts.append(_client_context(settings))
+        _identify(contexts[-1], settings, identity)
+    return contexts
+
+
+def _client_context(settings: TlsSettings) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = settings.check_host_name and settings.check_certificate
     context.verify_mode = ssl.CERT_REQUIRED if settings.check_certificate else ssl.CERT_NONE
     # As in Java, every certificate in the truststore counts, also that of an intermediate authority or of a broker.
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-    _limit_versions(context, settings.versions)
+    _restrict(context, settings)
     _trust(context, settings.trust)
-    if settings.identity is not None:
-        _identify(context, settings, settings.identity)
     return context
 
 
@@ -71,14 +80,26 @@ def server_context(settings: TlsSettings, client_auth: str) -> ssl.SSLContext:
     UsageError for what cannot be read."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-    _limit_versions(context, settings.versions)
+    _restrict(context, settings)
     if settings.identity is None:
         raise UsageError("a listener with TLS needs a certificate and its key", _HOW_TO_IDENTIFY)
-    _identify(context, settings, settings.identity)
+    for identity in reversed(_identities(settings)):  # OpenSSL keeps the last key of each type
+        _identify(context, settings, identity)
     if client_auth != "none":
         context.verify_mode = ssl.CERT_REQUIRED if client_auth == "required" else ssl.CERT_OPTIONAL
         _trust(context, settings.trust)
     return context
+
+
+def own_certificates(settings: TlsSettings) -> list[bytes]:
+    """The certificate of each key in the keystore, in DER. Raises UsageError."""
+    return [base64.b64decode(_PEM.findall(identity.certificates)[0][1]) for identity in _identities(settings)]
+
+
+def _restrict(context: ssl.SSLContext, settings: TlsSettings) -> None:
+    _limit_versions(context, settings.versions)
+    if settings.cipher_suites:
+        cipher_suites.restrict(context, settings.cipher_suites)
 
 
 def _limit_versions(context: ssl.SSLContext, names: tuple[str, ...]) -> None:
@@ -102,7 +123,7 @@ def _trust(context: ssl.SSLContext, store: Store | None) -> None:
         context.load_verify_locations(capath=store.path)
         return
     data = _content(store)
-    pem = _blocks(data, "CERTIFICATE") if _is_pem(data) else _unpacked(store, data).certificates
+    pem = _blocks(data, "CERTIFICATE") if _is_pem(data) else _as_pem(_unpacked(store, data).anchors)
     if not pem:
         raise UsageError(f"{_where(store)}: there is no certificate in it")
     try:
@@ -114,16 +135,33 @@ def _trust(context: ssl.SSLContext, store: Store | None) -> None:
 # -- who to be ---------------------------------------------------------------------------------------------------------
 
 
-def _identify(context: ssl.SSLContext, settings: TlsSettings, store: Store) -> None:
-    password = settings.key_password or store.password
+class _Identity(NamedTuple):
+    """A key with its chain, both in PEM."""
+
+    store: Store
+    certificates: bytes
+    key: bytes
+
+
+def _identities(settings: TlsSettings) -> list[_Identity]:
+    store = settings.identity
+    assert store is not None
     data = _content(store)
     if _is_pem(data):
-        chain, key = _blocks(data, "CERTIFICATE"), _blocks(_content(settings.key or store), "PRIVATE KEY")
+        pairs = [(_blocks(data, "CERTIFICATE"), _blocks(_content(settings.key or store), "PRIVATE KEY"))]
     else:
-        chain, key = _unpacked(store, data, settings.key_password)
-    if not chain or not key:
-        lacking = "certificate" if not chain else "private key"
+        entries = _unpacked(store, data, settings.key_password or store.password).keys
+        pairs = [(_as_pem(chain), _PRIVATE_KEY % base64.encodebytes(key)) for key, chain in entries if key]
+    identities = [_Identity(store, chain, key) for chain, key in pairs if chain and key]
+    if not identities:
+        lacking = "certificate" if pairs and not pairs[0][0] else "private key"
         raise UsageError(f"{_where(store)}: there is no {lacking} in it", _HOW_TO_IDENTIFY)
+    return identities
+
+
+def _identify(context: ssl.SSLContext, settings: TlsSettings, identity: _Identity) -> None:
+    store, chain, key = identity
+    password = settings.key_password or store.password
 
     def reveal() -> str:
         if password is None:
@@ -161,13 +199,6 @@ def _as_file(data: bytes) -> Iterator[str]:
 
 
 # -- stores ------------------------------------------------------------------------------------------------------------
-
-
-class _Unpacked(NamedTuple):
-    """Both in PEM; the key is not encrypted, and empty where there is none."""
-
-    certificates: bytes
-    key: bytes
 
 
 def _content(store: Store) -> bytes:
@@ -217,42 +248,33 @@ def _blocks(data: bytes, kind: str) -> bytes:
     return b"\n".join((*found, b"")) if found else b""
 
 
-def _unpacked(store: Store, data: bytes, key_password: Secret | None = None) -> _Unpacked:
+def _unpacked(store: Store, data: bytes, key_password: Secret | None = None) -> jks.JavaStore:
     if data.startswith(jks.MAGIC):
         return _from_java(store, data, key_password)
+    from logctl.security import pkcs12
+
     try:
-        from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, pkcs12
-    except ImportError:
-        raise UsageError(
-            f"{_where(store)}: PKCS#12 needs the package cryptography, which is not installed",
-            "run: pip install cryptography, or give the certificates in PEM",
-        ) from None
-    password = store.password.reveal().encode() if store.password is not None else None
-    try:
-        held = pkcs12.load_pkcs12(data, password)
+        return pkcs12.read(data, store.password.reveal() if store.password is not None else None)
     except ValueError:
         raise UsageError(
             f"{_where(store)} cannot be opened: it is neither PEM nor PKCS#12, or its password is another",
             f"set {'ssl.truststore' if 'trust' in store.name or '.ca.' in store.name else 'ssl.keystore'}.password",
         ) from None
-    every = ([held.cert] if held.cert else []) + list(held.additional_certs)
-    chain = b"".join(one.certificate.public_bytes(Encoding.PEM) for one in every)
-    key = b"" if held.key is None else held.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-    return _Unpacked(chain, key)
 
 
-def _from_java(store: Store, data: bytes, key_password: Secret | None) -> _Unpacked:
+def _from_java(store: Store, data: bytes, key_password: Secret | None) -> jks.JavaStore:
     password = store.password.reveal() if store.password is not None else None
     try:
-        held = jks.read(data, password, key_password.reveal() if key_password is not None else None)
+        return jks.read(data, password, key_password.reveal() if key_password is not None else None)
     except jks.WrongPassword:
         hint = f"set {'ssl.truststore' if 'trust' in store.name else 'ssl.keystore'}.password"
         raise UsageError(f"{_where(store)} cannot be opened: its password is another", hint) from None
     except ValueError as error:
         raise UsageError(f"{_where(store)} is no whole JKS store: {error}") from None
-    chain = "".join(ssl.DER_cert_to_PEM_cert(one) for one in held.chain or held.trusted)
-    key = b"" if held.key is None else _PRIVATE_KEY % base64.encodebytes(held.key)
-    return _Unpacked(chain.encode(), key)
+
+
+def _as_pem(certificates: Iterable[bytes]) -> bytes:
+    return "".join(map(ssl.DER_cert_to_PEM_cert, certificates)).encode()
 
 
 _PRIVATE_KEY: Final = b"-----BEGIN PRIVATE KEY-----\n%s-----END PRIVATE KEY-----\n"

@@ -10,7 +10,7 @@ import pytest
 
 from logctl.cli.main import main
 from logctl.security.distinguished_name import subject
-from logctl.security.tls import Store, TlsSettings, client_context, server_context
+from logctl.security.tls import Store, TlsSettings, client_contexts, server_context
 
 
 def connected(folder: Path, client: str | None, host: str = "localhost") -> str | None:
@@ -19,7 +19,7 @@ def connected(folder: Path, client: str | None, host: str = "localhost") -> str 
     identity = Store("keystore", path=str(folder / f"{client}.pem")) if client else None
     server = server_context(TlsSettings(trust, Store("keystore", path=str(folder / "localhost.pem"))), "requested")
     to_server, to_client = ssl.MemoryBIO(), ssl.MemoryBIO()
-    ours = client_context(TlsSettings(trust, identity)).wrap_bio(to_client, to_server, server_hostname=host)
+    ours = client_contexts(TlsSettings(trust, identity))[0].wrap_bio(to_client, to_server, server_hostname=host)
     theirs = server.wrap_bio(to_server, to_client, server_side=True)
     for end in (ours, theirs, ours, theirs):
         try:

@@ -12,7 +12,7 @@ from support.certificates import Authority
 from logctl.engine.apache import java
 from logctl.errors import UsageError
 from logctl.security.secrets import Secret
-from logctl.security.tls import Store, TlsSettings, client_context, server_context
+from logctl.security.tls import Store, TlsSettings, client_contexts, server_context
 
 PASSWORD = "s3cret"
 
@@ -38,7 +38,7 @@ def test_key_and_trust_are_read(tmp_path: Path) -> None:
 
     ours = server_context(TlsSettings(identity=store("ssl.keystore.location", keystore)), "none")
     assert isinstance(ours, ssl.SSLContext)
-    [trusted] = client_context(TlsSettings(trust=store("ssl.truststore.location", truststore, None))).get_ca_certs()
+    [trusted] = client_contexts(TlsSettings(trust=store("ssl.truststore.location", truststore, None)))[0].get_ca_certs()
     assert trusted["subject"] == trusted["issuer"]
     for name, path in (("ssl.keystore.location", keystore), ("ssl.truststore.location", truststore)):
         with pytest.raises(UsageError, match="its password is another") as refused:
@@ -46,4 +46,4 @@ def test_key_and_trust_are_read(tmp_path: Path) -> None:
         assert refused.value.hint == f"set {name.removesuffix('.location')}.password"
     keystore.write_bytes(keystore.read_bytes()[:-200])
     with pytest.raises(UsageError, match="is no whole JKS store: it is not complete"):
-        client_context(TlsSettings(trust=store("ssl.truststore.location", keystore, None)))
+        client_contexts(TlsSettings(trust=store("ssl.truststore.location", keystore, None)))

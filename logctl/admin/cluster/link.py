@@ -143,6 +143,7 @@ class Link:
         self._awaiting_since_s = time.monotonic()
         self._given_up = False
         self._answered = 0
+        self._refused_keys = 0
         self._socket: socket.socket | None = None
         self._channel: Channel | None = None
         self._candidates: list[Any] = []
@@ -241,10 +242,10 @@ class Link:
                 return
             if readable:
                 self._receive()
-            if writable and self.state is not State.CLOSED:
+            if writable and self._outgoing:
                 self._flush()
         except OSError as error:
-            self._close(self._explain_error(error))
+            self._fail(self._explain_error(error))
         except LogctlError as error:
             self._close(error)
 
@@ -316,7 +317,7 @@ class Link:
             self._connect_next()
             return
         try:
-            self._channel = self._access.channel(self._socket, self.address.host)
+            self._channel = self._access.channel(self._socket, self.address.host, self._refused_keys)
         except ValueError as error:
             self._close(Unreachable(f"{self.address}: TLS cannot name this host ({error})"))
             return
@@ -332,7 +333,7 @@ class Link:
             if not self._channel.handshake():
                 return
         except OSError as error:
-            self._close(self._explain_error(error))
+            self._fail(self._explain_error(error))
             return
         self.secured = self._channel.secured()
         self.state = State.NEGOTIATING
@@ -409,7 +410,7 @@ class Link:
         try:
             self._flush()
         except OSError as error:
-            self._close(self._explain_error(error))
+            self._fail(self._explain_error(error))
 
     def _flush(self) -> None:
         assert self._channel is not None
@@ -449,7 +450,7 @@ class Link:
             except BlockingIOError:
                 return
             if count == 0:
-                self._close(self._explain_end())
+                self._fail(self._explain_end())
                 return
             self._awaiting_since_s = time.monotonic()
             self._traffic.bytes_received += count
@@ -480,6 +481,20 @@ class Link:
             self._throttled_until_s = max(self._throttled_until_s, time.monotonic() + wait_ms / 1000)
 
     # -- ending ------------------------------------------------------------------------------------------------------
+
+    def _fail(self, failure: LogctlError) -> None:
+        """Close; or connect again with the next key of the keystore, where the broker may have refused this key."""
+        if self.state not in (State.SECURING, State.NEGOTIATING) or self._refused_keys + 1 >= self._access.key_count:
+            self._close(failure)
+            return
+        assert self._channel is not None
+        self._refused_keys += 1
+        self._channel.close()
+        self._channel = None
+        self._conversation.pending.clear()
+        self._outgoing.clear()
+        self._written_bytes = self._queued_bytes = 0
+        self.open()
 
     def _close(self, failure: LogctlError) -> None:
         if self.state is State.CLOSED:
