@@ -138,6 +138,14 @@ def _write(path: Path, data: bytes, mode: int = 0o600) -> None:
         raise OperationFailed(f"{path} cannot be written: {error.strerror}") from None
 
 
+def host_names(certificate: x509.Certificate) -> tuple[str, ...]:
+    """The hosts and addresses that the certificate is valid for."""
+    try:
+        return tuple(str(one.value) for one in certificate.extensions.get_extension_for_class(_Names).value)
+    except x509.ExtensionNotFound:
+        return ()
+
+
 def found_in(path: Path) -> FoundCertificate:
     """Raises UsageError for a file without a certificate in PEM."""
     try:
@@ -146,13 +154,9 @@ def found_in(path: Path) -> FoundCertificate:
         raise UsageError(f"{path} cannot be read: {(error.strerror or str(error)).lower()}") from None
     except ValueError:
         raise UsageError(f"{path} has no certificate in PEM") from None
-    try:
-        names = tuple(str(one.value) for one in certificate.extensions.get_extension_for_class(_Names).value)
-    except x509.ExtensionNotFound:
-        names = ()
     return FoundCertificate(
         path,
         certificate.subject.rfc4514_string(),
-        names,
+        host_names(certificate),
         int(certificate.not_valid_after_utc.timestamp() * 1000),
     )

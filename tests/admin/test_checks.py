@@ -258,6 +258,13 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "PLAINTEXT://:9092 is open to everyone who reaches it",
     ),
     (
+        "expiring-certificates",
+        changed(certificate_days={2: 0.99}),
+        "warning",
+        "broker 2",
+        "has a TLS certificate that expires in 23 hours",
+    ),
+    (
         "uncompacted-logs",
         changed(uncompacted={"table-0 on broker 2": "a record batch does not match its checksum"}),
         "warning",
@@ -501,9 +508,12 @@ def test_a_directory_that_its_node_has_no_more_is_no_laggard() -> None:
     [
         ("PLAINTEXT://127.0.0.1:9092,CONTROLLER://[::1]:9093", ()),
         ("SASL_SSL://:9092,INNER://10.0.0.1:9093", ()),
+        ("SSL://:9093", ("SSL://:9093",)),
+        ("PLAINTEXT://localhost.example:9092", ("PLAINTEXT://localhost.example:9092",)),
         ("PLAINTEXT://:9092,CONTROLLER://0.0.0.0:9093", ("PLAINTEXT://:9092", "CONTROLLER://0.0.0.0:9093")),
     ],
 )
 def test_listeners_beyond_the_machine_without_a_login_are_open(listeners: str, found: tuple[str, ...]) -> None:
     protocols = "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,inner:SSL"
-    assert open_listeners({"listeners": listeners, "listener.security.protocol.map": protocols}) == found
+    settings = {"listener.security.protocol.map": protocols, "listener.name.inner.ssl.client.auth": "required"}
+    assert open_listeners({"listeners": listeners, **settings}) == found

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Final, NamedTuple, TypedDict
 
@@ -57,8 +58,8 @@ def wanted_nodes(texts: Sequence[str]) -> list[WantedCertificate]:
 
 
 def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replace: bool) -> list[Path]:
-    """The files made, that of the authority first if it is new. What is there is left alone unless `replace`. Raises
-    LogctlError."""
+    """The files made, that of the authority first if it is new. What is there is left alone unless `replace`; a
+    renewed certificate keeps its host names. Raises LogctlError."""
     from logctl.security.authority import CERTIFICATE, CLIENTS, NODES, CertificateAuthority
 
     for one in wanted:
@@ -68,7 +69,26 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
     authority = CertificateAuthority.create(folder) if is_new else CertificateAuthority(folder)
     made = [folder / CERTIFICATE] if is_new else []
     left = [one for one in wanted if replace or not (folder / f"{one.name}.pem").exists()]
+    before = {one.name: one.names for one in issued_in(folder)} if replace else {}
+    for one in left:
+        if bool(before.get(one.name, one.names)) != bool(one.names):
+            kind = "client" if one.names else "node"
+            raise UsageError(f"{folder / one.name}.pem is the certificate of a {kind}", f"renew it with --{kind}")
+    left = [one._replace(names=tuple(dict.fromkeys((*before.get(one.name, ()), *one.names)))) for one in left]
     return made + [authority.issue(one.name, NODES if one.names else CLIENTS, one.names, days) for one in left]
+
+
+def issued_in(folder: Path) -> list[WantedCertificate]:
+    """The certificates that `make` has put into the folder; other files are left out."""
+    from logctl.security.authority import CLIENTS, NODES, found_in
+
+    issued = []
+    for path in sorted(folder.glob("*.pem")):
+        with suppress(UsageError):
+            found = found_in(path)
+            if found.subject.replace("\\", "") in (f"CN={path.stem},OU={unit}" for unit in (NODES, CLIENTS)):
+                issued.append(WantedCertificate(path.stem, found.names))
+    return issued
 
 
 def listed(paths: Sequence[Path]) -> list[ListedCertificate]:

@@ -222,6 +222,11 @@ class Client:
         """What TLS agreed on with the broker at `address`; None in plaintext."""
         return self._link(address).secured
 
+    def disconnect(self, address: Address) -> None:
+        """Close an idle connection; the next request opens another."""
+        if (link := self._links.get(address)) and not link.busy:
+            link.close()
+
     def _drive(self, enough: Callable[[], bool], deadline: Deadline, awaited: Sequence[Call] = ()) -> None:
         """Serve the connections until `enough()`. The time that a quota delays one of the calls `awaited` does not
         count."""

@@ -408,6 +408,14 @@ def _uncompacted(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
         yield _Finding(Severity.WARNING, f"partition {name}", f"cannot be compacted: {reason}", hint)
 
 
+def _expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
+    for broker, days in sorted(view.certificate_days.items()):
+        left = counted(int(days), "day") if days >= 2 else counted(max(0, int(days * 24)), "hour")
+        hint = "renew the certificate; for those of logctl's authority: `logctl tls init --replace --dir DIR`"
+        severity = Severity.WARNING if days < 7 else Severity.INFO
+        yield _Finding(severity, f"broker {broker}", f"has a TLS certificate that expires in {left}", hint)
+
+
 def _open_listeners(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for broker, listeners in sorted(view.open_listeners.items()):
         for one in listeners:
@@ -457,6 +465,7 @@ CHECKS: Final[dict[str, Check]] = {
         "throttles that a reassignment left behind", ("topics", "moves", "throttles"), _forgotten_throttles
     ),
     "open-listeners": Check("listeners beyond the broker's machine without a login", ("listeners",), _open_listeners),
+    "expiring-certificates": Check("certificates that expire in 30 days", ("certificates",), _expiring_certificates),
     "uncompacted-logs": Check("logs that cannot be compacted", ("compaction",), _uncompacted),
 }
 """Name of a check -> what it looks for and how."""

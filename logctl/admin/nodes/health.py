@@ -27,6 +27,7 @@ been standing still.
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterable, Mapping
 from types import MappingProxyType
@@ -37,15 +38,17 @@ from logctl.admin.cluster.capabilities import need
 from logctl.admin.cluster.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.fenced import fenced_brokers
+from logctl.admin.cluster.link import Address
 from logctl.admin.cluster.positions import Place
 from logctl.admin.cluster.routing import Cluster, ClusterBroker, refusal
 from logctl.admin.configs.configs import Entity, describe_each
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
-from logctl.admin.nodes.open_listeners import SETTINGS, open_listeners
+from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.topics.logdirs import BrokerLogDir, log_dir_from
 from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
+from logctl.wire.messages.metadata import MetadataRequest
 
 _PATIENCE_S: Final = 5.0
 _FACTORS: Final = {
@@ -83,14 +86,17 @@ class ClusterView(NamedTuple):
     uncompacted: Mapping[str, str] = MappingProxyType({})
     open_listeners: Mapping[int, tuple[str, ...]] = MappingProxyType({})
     coordinator_faults: Mapping[str, list[int]] = MappingProxyType({})
+    certificate_days: Mapping[int, float] = MappingProxyType({})
+    """The days left, of each broker that shows this client a certificate which expires soon."""
     unseen: Mapping[str, LogctlError] = MappingProxyType({})
     silent: Mapping[int, LogctlError] = MappingProxyType({})
     taken_s: float = 0.0
 
 
+_EXPIRING_DAYS: Final = 30
 PARTS: Final = (
     "topics", "min_isr", "moves", "log_dirs", "quorum", "fenced", "factors", "throttles", "listeners", "compaction",
-    "coordinators",
+    "coordinators", "certificates",
 )  # fmt: skip
 
 
@@ -244,7 +250,7 @@ def _with_throttles(cluster: Cluster, view: ClusterView, deadline: Deadline) -> 
 
 
 def _with_listeners(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
-    told = describe_each(cluster, [Entity("broker", str(broker)) for broker in view.brokers], deadline, SETTINGS)
+    told = describe_each(cluster, [Entity("broker", str(broker)) for broker in view.brokers], deadline)
     if told.missing and not told.answers:
         raise next(iter(told.missing.values()))
     found = {
@@ -252,6 +258,24 @@ def _with_listeners(cluster: Cluster, view: ClusterView, deadline: Deadline) -> 
         for entity, configs in told.answers.items()
     }
     return view._replace(open_listeners=found)
+
+
+def _with_certificates(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
+    if cluster.client.secured(cluster.entrance(deadline)) is None:
+        return view
+    for address in map(cluster.address, view.brokers):
+        if _days_left(cluster, address) < _EXPIRING_DAYS:
+            cluster.client.disconnect(address)  # the connection may be older than a renewal
+    reached = cluster.scatter({broker: MetadataRequest(topics=[]) for broker in view.brokers}, deadline).answers
+    days = {broker: _days_left(cluster, cluster.address(broker)) for broker in reached}
+    return view._replace(certificate_days={one: left for one, left in days.items() if left < _EXPIRING_DAYS})
+
+
+def _days_left(cluster: Cluster, address: Address) -> float:
+    secured = cluster.client.secured(address)
+    if secured is None or secured.valid_until_ms is None:
+        return math.inf
+    return (secured.valid_until_ms / 1000 - time.time()) / 86_400
 
 
 def _with_compaction(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
@@ -274,6 +298,7 @@ _ASKS: Final[dict[str, Callable[[Cluster, ClusterView, Deadline], ClusterView]]]
     "factors": _with_factors,
     "throttles": _with_throttles,
     "listeners": _with_listeners,
+    "certificates": _with_certificates,
     "compaction": _with_compaction,
     "quorum": _with_quorum,
     "moves": _with_moves,

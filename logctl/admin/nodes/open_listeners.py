@@ -3,27 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
 
-SETTINGS: Final = ("listeners", "listener.security.protocol.map", "ssl.mode")
-_LOOPBACK: Final = ("127.", "localhost", "::1")
+from logctl.security.exposure import is_loopback, protocols_of, requires_login
 
 
 def open_listeners(settings: Mapping[str, str | None]) -> tuple[str, ...]:
-    """The listeners of a broker that are neither encrypted nor ask for a login, and are open beyond its machine."""
-    pairs = (pair.partition(":") for pair in _items(settings.get("listener.security.protocol.map")))
-    protocols = {name.strip().upper(): protocol.strip().upper() for name, _, protocol in pairs}
-    is_tls_optional = settings.get("ssl.mode") in ("allow", "prefer")
-    unprotected = ("PLAINTEXT", "SSL", "SASL_SSL") if is_tls_optional else ("PLAINTEXT",)
+    """The listeners of a broker that require neither a login nor a certificate, and are open beyond its machine."""
+    settings = {name.lower(): value for name, value in settings.items()}
+    protocols = protocols_of(settings)
     found = []
-    for text in _items(settings.get("listeners")):
-        name, _, address = text.partition("://")
-        host = address.rpartition(":")[0].strip("[]")
-        by_name = name.upper() if name.upper() in ("SSL", "SASL_SSL", "SASL_PLAINTEXT") else "PLAINTEXT"
-        if protocols.get(name.upper(), by_name) in unprotected and not host.startswith(_LOOPBACK):
+    for text in filter(None, map(str.strip, (settings.get("listeners") or "").split(","))):
+        name, _, address = text.upper().partition("://")
+        protocol = protocols.get(name, name if name in ("SSL", "SASL_SSL", "SASL_PLAINTEXT") else "PLAINTEXT")
+        client_auth = settings.get(f"listener.name.{name.lower()}.ssl.client.auth") or settings.get("ssl.client.auth")
+        is_closed = requires_login(protocol, client_auth or "none", settings.get("ssl.mode") or "require")
+        if not is_closed and not is_loopback(address.rpartition(":")[0].strip("[]")):
             found.append(text)
     return tuple(found)
-
-
-def _items(text: str | None) -> list[str]:
-    return [item.strip() for item in (text or "").split(",") if item.strip()]

@@ -40,7 +40,7 @@ def init_command(
     ] = None,
     days: Annotated[int, typer.Option(help="How long the certificates are valid.", min=1, max=3650)] = 365,
     replace: Annotated[
-        bool, typer.Option("--replace", help="Make those anew that are there; nodes load them without a restart.")
+        bool, typer.Option("--replace", help="Renew existing certificates, with their host names. Nodes reload them.")
     ] = False,
     folder: Folder = None,
 ) -> None:
@@ -48,17 +48,21 @@ def init_command(
 
     Without --node and --client: one for nodes on this machine. What is there already is left as it is, so that the
     same command adds more. Each file holds a certificate with its key, as ssl.keystore.location takes it.
+    With --replace alone, all certificates of the folder are renewed.
 
     \b
     Examples:
       logctl tls init
       logctl tls init --node kafka1.example,10.0.0.1 --node kafka2.example --client ann
+      logctl tls init --replace --dir secured/tls
     """
-    from logctl.admin.access.certificates import WantedCertificate, make, wanted_nodes
+    from logctl.admin.access.certificates import WantedCertificate, issued_in, make, wanted_nodes
 
     place = (folder or local.data_home() / "tls").absolute()
-    of_nodes = wanted_nodes(nodes or ([] if clients else [",".join(LOCAL_NAMES)]))
-    made = make(place, [*of_nodes, *(WantedCertificate(name) for name in clients or ())], days, replace=replace)
+    wanted = [*wanted_nodes(nodes or ()), *(WantedCertificate(name) for name in clients or ())]
+    if replace and not wanted:
+        wanted = issued_in(place)
+    made = make(place, wanted or [WantedCertificate(LOCAL_NAMES[0], LOCAL_NAMES)], days, replace=replace)
     for path in made:
         note(f"made {path}")
     if not made:
