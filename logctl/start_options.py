@@ -84,7 +84,7 @@ def load(folder: Path) -> StartOptions:
             said["port"],
             said["log_format"],
             said["heap"],
-            _texts(said["settings"]),
+            _with_node_principal(_texts(said["settings"])),
             {int(node_id): _texts(own) for node_id, own in said["nodes"].items()},
         )
     except (FileNotFoundError, NotADirectoryError):
@@ -107,6 +107,18 @@ def _of_older_version(folder: Path) -> StartOptions:
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         pass
     return StartOptions()
+
+
+def _with_node_principal(settings: dict[str, str]) -> dict[str, str]:
+    """Secured folders of an earlier release called their nodes User:node, which a user of that name shared."""
+    names = [f"listener.name.{listener}.ssl.principal.mapping.rules" for listener in ("controller", "internal")]
+    if any(settings.get(name) != "RULE:CN=[^,]*,OU=nodes/node/" for name in names):
+        return settings
+    from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE
+
+    before = settings.get("super.users", "").split(";")
+    users = (NODE_PRINCIPAL if user.strip() == "User:node" else user for user in before)
+    return settings | dict.fromkeys(names, NODE_RULE) | {"super.users": ";".join(users)}
 
 
 def _texts(said: Mapping[str, Any]) -> dict[str, str]:

@@ -38,15 +38,9 @@ def _is_true(text: str) -> bool:
     return text.strip().lower() == "true"
 
 
-def remarks_on_authorizer(class_name: ConfigFileEntry | None, given: Mapping[str, ConfigFileEntry]) -> Iterator[str]:
+def remarks_on_authorizer(class_name: str, given: Mapping[str, ConfigFileEntry]) -> Iterator[str]:
     """What has no effect, as sentences for the node's log."""
-    named = class_name.text.strip() if class_name else ""
-    if class_name is not None and named not in ("", STANDARD):
-        yield (
-            f"{class_name.place}: {named} is a Java class and is not loaded, so ACLs are not enforced "
-            f"({STANDARD} enforces them)"
-        )
-    if named != STANDARD:
+    if class_name != STANDARD:
         for entry in given.values():
             yield f"{entry.place}: {entry.name} is for an authorizer, and this node has none"
 

@@ -16,12 +16,13 @@ from logctl.engine import dynamic_settings
 from logctl.engine.broker.broker import Broker
 from logctl.engine.broker.configs.change_log import news
 from logctl.engine.broker.fetch_sessions import FetchSessions
-from logctl.engine.broker.metadata.broker_lifecycle import BrokerLifecycle, Stage
+from logctl.engine.broker.metadata.broker_lifecycle import BrokerLifecycle, ControllerLifecycle, Stage
 from logctl.engine.broker.metadata.metadata_log import MetadataLog
-from logctl.engine.broker.metadata.node_addresses import INTER_BROKER, Addresses
+from logctl.engine.broker.metadata.node_addresses import Addresses
 from logctl.engine.broker.metadata.quorum_channel import QuorumChannel, Transport
 from logctl.engine.broker.metadata.snapshot_policy import Options
 from logctl.engine.broker.metadata.voter_changes import VoterChanges
+from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION, NEWEST_KRAFT_VERSION
 from logctl.engine.broker.metadata.voter_registration import VoterRegistration
 from logctl.engine.broker.partitions.log_cleaner import CleanerSettings
 from logctl.engine.broker.partitions.log_dirs import LogDir
@@ -35,6 +36,7 @@ from logctl.engine.controller.decision import ControllerSettings, TokenSettings
 from logctl.engine.controller.delta import difference
 from logctl.engine.controller.image import Image, ResourceType
 from logctl.engine.controller.versions import RUNNABLE_FEATURES
+from logctl.engine.listeners.between_nodes import check_cluster_member, inter_broker_of
 from logctl.engine.listeners.settings import PROTOCOLS
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.log import Log
@@ -86,7 +88,7 @@ class NodeComponents:
             own=[VoterEndpoint(one.name, one.host, one.port) for one in settings.advertised_controllers],
             fixed={voter.node_id: VoterEndpoint("", voter.host, voter.port) for voter in settings.voters},
             seeds=[VoterEndpoint("", one.host, one.port) for one in settings.seeds],
-            inter_broker=settings.text("inter.broker.listener.name").upper() or INTER_BROKER,
+            inter_broker=inter_broker_of(settings),
         )
         for directory in self.directories:
             directory.begin()
@@ -117,19 +119,21 @@ class NodeComponents:
     def is_clustered(self) -> bool:
         """Other nodes take part in the quorum, or may: this node has a listener for them, and a vote they can know."""
         metadata, settings = self.metadata, self.settings
-        named = metadata.voters.are_in_the_log or bool(settings.voters)
+        named = metadata.voters.are_in_the_log or bool(settings.voters) or not settings.is_broker
         return not metadata.raft.is_alone or (named and bool(settings.controller_listeners))
 
     def check_listeners(self) -> None:
-        """Raises UsageError when the metadata log names other voters, but the settings no listener for them."""
+        """Raises UsageError when the metadata log names other voters, but the settings do not reach them."""
         raft, settings = self.metadata.raft, self.settings
-        listeners = [*settings.controller_listeners, *([] if raft.is_voter else [settings.inter_broker_listener])]
-        if not raft.is_alone and not any(listeners):
+        if raft.is_alone:
+            return
+        if (raft.is_voter or settings.is_controller) and not settings.controller_listeners:
             voters = ", ".join(map(str, raft.voters)) or "unknown"
             raise UsageError(
                 f"the voters of this cluster are {voters}, but node {settings.node_id} has no listener for other nodes",
                 "process.roles=broker,controller, with a listener that controller.listener.names names",
             )
+        check_cluster_member(settings)
 
     def _open_metadata(self, disk: Disk, path: str, directory_id: bytes) -> MetadataLog:
         settings = self.settings
@@ -210,7 +214,7 @@ class NodeComponents:
     def _lifecycle(
         self, registration: BrokerRegistrationRequest, on_unfenced: Callable[[], None], on_fatal: Callable[[str], None]
     ) -> BrokerLifecycle:
-        return BrokerLifecycle(
+        return (BrokerLifecycle if self.settings.is_broker else ControllerLifecycle)(
             self.metadata,
             registration,
             self.broker.ask_controller,
@@ -244,9 +248,11 @@ class NodeComponents:
         metadata = self.metadata
         image, applied_offset = metadata.image, metadata.applied_offset
         self._take_dynamic_settings(image)
-        yield from self.replicas.starting(image, self._clock())
-        self.broker.copy_replicas(copying_pace(self.settings))
-        self.broker.groups.start(image, applied_offset, self._clock())
+        self.broker.authorization.is_loaded = True
+        if self.settings.is_broker:
+            yield from self.replicas.starting(image, self._clock())
+            self.broker.copy_replicas(copying_pace(self.settings))
+            self.broker.groups.start(image, applied_offset, self._clock())
         self.broker.client_quotas.obey(image.quotas)
         metadata.listeners.append(self._image_changed)
         if metadata.image is not image:
@@ -312,8 +318,9 @@ class NodeComponents:
             self._take_dynamic_settings(new)
         if old.quotas is not new.quotas:
             self.broker.client_quotas.obey(new.quotas)
-        self.replicas.apply(delta, now_ms)
-        self.broker.groups.apply(delta, self.metadata.applied_offset, now_ms)
+        if self.settings.is_broker:
+            self.replicas.apply(delta, now_ms)
+            self.broker.groups.apply(delta, self.metadata.applied_offset, now_ms)
         for sentence in news(delta, self.settings.described()):
             self._say("settings", sentence)
 
@@ -330,12 +337,13 @@ class NodeComponents:
             listener()
 
     def _registration(self, advertised: Sequence[ListenerAddress]) -> BrokerRegistrationRequest:
+        features = RUNNABLE_FEATURES | {KRAFT_VERSION: (0, NEWEST_KRAFT_VERSION)}
         return BrokerRegistrationRequest(
             broker_id=self.settings.node_id,
             cluster_id=self.cluster_id,
             incarnation_id=self._new_uuid(),
             listeners=[Endpoint(one.name, one.host, one.port, PROTOCOLS[one.protocol]) for one in advertised],
-            features=[Feature(name, *levels) for name, levels in RUNNABLE_FEATURES.items()],
+            features=[Feature(name, *levels) for name, levels in features.items()],
             rack=self.settings.text("broker.rack") or None,
             log_dirs=[one.directory_id for one in self.replicas.directories],
             previous_broker_epoch=min(one.broker_epoch for one in self.directories),

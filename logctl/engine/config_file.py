@@ -3,7 +3,7 @@
 Both kinds give the same thing: entries of name, text and place, in the order of the file. No value is interpreted
 here, so that `on`, `0x10` and `1_000` mean in YAML what they mean in .properties: the text that stands there. In
 YAML, settings may be nested (`log: {dirs: /data}` is `log.dirs`) and lists are joined with commas. A name that stands
-twice is refused.
+twice has its last value, as in Java.
 
 The name of the file says which kind it is: .properties, or .yaml, .yml and .json. With another one (`server.conf`) its
 first setting does: `name=value` is Java's form.
@@ -42,16 +42,7 @@ def read_config(path: str) -> list[ConfigFileEntry]:
 
     text = read_text(path, legacy="iso-8859-1" if _named(path, ".properties") else "", max_bytes=SETTINGS_MAX_BYTES)
     entries = list(_properties(text, path) if _is_properties(text, path) else _yaml(text, path))
-    _refuse_duplicates(entries)
     return [entry._replace(from_file=True) for entry in entries]
-
-
-def _refuse_duplicates(entries: list[ConfigFileEntry]) -> None:
-    seen: dict[str, ConfigFileEntry] = {}
-    for entry in entries:
-        first = seen.setdefault(entry.name, entry)
-        if first is not entry:
-            raise UsageError(f"{entry.place}: {entry.name} was already set at {first.place}", "keep one of them")
 
 
 def _named(path: str, *endings: str) -> bool:

@@ -155,7 +155,7 @@ class Connection:
                 self._receive_into_arena()
             else:
                 self._receive_into_own()
-            if self.parked is not None and self.own is not None and self.peer.is_node:
+            if self.parked is not None and self.own is not None and self.parked.from_node:
                 server.broker.waiting.hasten(self.parked, server.now_ms)
         except BlockingIOError:
             pass

@@ -14,14 +14,17 @@ from logctl.engine import catalogue, setting_rules
 from logctl.engine.catalogue import BadValue, SettingDefinition
 from logctl.engine.controller.config_types import ConfigType
 from logctl.engine.controller.image import Image
+from logctl.engine.listeners.prefixes import LISTENER_PREFIX, PrefixedName, setting_behind
+from logctl.engine.protections import replacement_for
 from logctl.engine.settings import Settings
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 ALL_BROKERS: Final = ""
-_LISTENER_PREFIX: Final = "listener.name."
-_AT_THE_START_ONLY: Final = frozenset({"listeners", "listener.security.protocol.map"})
-"""Apache opens and closes listeners while it runs; this node does so at its start only."""
+_AT_THE_START_ONLY: Final = frozenset(
+    {"listeners", "listener.security.protocol.map", "sasl.kerberos.principal.to.local.rules"}
+)
+"""Apache changes these while it runs; this node reads them at its start only."""
 
 _OF_A_LISTENER: Final = ("ssl.key.password", "ssl.keystore.", "ssl.truststore.")
 """What each listener has of its own, so that it is not set for all at once."""
@@ -44,12 +47,14 @@ def check(settings: Settings, broker: str, before: Mapping[str, str], after: Map
 
 
 def _check_one(broker: str, name: str, text: str) -> None:
-    setting = _behind(name)
+    setting = setting_behind(name)
     if setting is None:
         return
-    objection = _objection(setting, broker, per_listener=name != setting.name)
+    objection = _objection(setting, broker, name)
     if objection:
         raise WireError(errors.INVALID_REQUEST, f"{name} {objection}")
+    if replacement := replacement_for(setting, text):
+        raise WireError(errors.INVALID_REQUEST, f"This node cannot enforce {name}; {replacement}")
     if setting.type is ConfigType.LIST:
         words = [word.strip() for word in text.split(",")]
         if len(set(words)) < len(words):
@@ -60,21 +65,16 @@ def _check_one(broker: str, name: str, text: str) -> None:
         raise WireError(errors.INVALID_REQUEST, str(error)) from None
 
 
-def _behind(name: str) -> SettingDefinition | None:
-    """The setting that a name means, also behind a listener's prefix."""
-    if name.startswith(_LISTENER_PREFIX):
-        name = name.lower().removeprefix(_LISTENER_PREFIX).partition(".")[2]
-    return catalogue.broker_settings().get(name)
-
-
-def _objection(setting: SettingDefinition, broker: str, *, per_listener: bool) -> str:
-    if setting.read_only or setting.name in _AT_THE_START_ONLY:
+def _objection(setting: SettingDefinition, broker: str, name: str) -> str:
+    per_listener = name != setting.name
+    reads_files = per_listener and PrefixedName.of(name).mechanism in ("GSSAPI", "OAUTHBEARER")
+    if setting.read_only or reads_files or setting.name in _AT_THE_START_ONLY:
         return "can be changed in the settings file only, with a restart"
     if setting.for_one_broker_only:
         if broker == ALL_BROKERS:
             return "is set on one broker at a time; name the broker"
         if setting.name.startswith(_OF_A_LISTENER) and not per_listener:
-            return f"is set for one listener at a time: {_LISTENER_PREFIX}NAME.{setting.name}"
+            return f"is set for one listener at a time: {LISTENER_PREFIX}NAME.{setting.name}"
     return ""
 
 

@@ -142,19 +142,15 @@ def _rebuilt(entry: dict[str, Any]) -> LogctlError:
     return kind(entry["message"], entry.get("hint", "")) if kind is not errors.PartialFailure else OperationFailed("")
 
 
-def answers(address: str, timeout_s: float, entries: Sequence[ConfigFileEntry] = ()) -> bool:
-    """Does a broker at `address` (host:port) answer ApiVersions? With the settings of one whose listener has TLS: does
-    it accept a connection?"""
+def answers(address: str, timeout_s: float, *, has_tls: bool = False) -> bool:
+    """Does a broker at `address` (host:port) answer ApiVersions, or with `has_tls` the first message of a handshake?"""
     host, _, port = address.rpartition(":")
-    if entries and _has_tls(entries):
-        try:
-            socket.create_connection((host.strip("[]"), int(port)), timeout_s).close()
-        except OSError:
-            return False
-        return True
     request = struct.pack(">hhih", 18, 0, 1, -1)
     try:
         with socket.create_connection((host.strip("[]"), int(port)), timeout_s) as sock:
+            if has_tls:
+                sock.sendall(_client_hello())
+                return bool(sock.recv(1))
             sock.sendall(struct.pack(">i", len(request)) + request)
             size = struct.unpack(">i", _exactly(sock, 4))[0]
             if not 6 <= size <= _ANSWER_BYTES_MAX:
@@ -165,10 +161,14 @@ def answers(address: str, timeout_s: float, entries: Sequence[ConfigFileEntry] =
     return (correlation_id, error_code) == (1, 0)
 
 
-def _has_tls(entries: Sequence[ConfigFileEntry]) -> bool:
-    from logctl.engine.settings import Settings
+def _client_hello() -> bytes:
+    import ssl
 
-    return Settings.of(entries).listeners[0].protocol in ("SSL", "SASL_SSL")
+    outgoing = ssl.MemoryBIO()
+    client = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(ssl.MemoryBIO(), outgoing, server_hostname="localhost")
+    with suppress(ssl.SSLWantReadError):
+        client.do_handshake()
+    return outgoing.read()
 
 
 def _exactly(sock: socket.socket, size: int) -> bytes:

@@ -3,19 +3,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from logctl import local
+from logctl import local, node_identity
 from logctl.engine.config_file import ConfigFileEntry
 from logctl.engine.port_owner import free_port, refuse_taken
+from logctl.engine.settings import Settings
 from logctl.errors import UsageError
 from logctl.local_cluster import ClusterLayout, LayoutMember
+from logctl.node_identity import CONTROLLER, INTER_BROKER
+from logctl.security.exposure import protocols_of
+from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE, NODE_USER
+from logctl.security.sasl.jaas import PLAIN_MODULE
 
 MOST: Final = 9
 _INNER_ABOVE: Final = 10_000
 _PLACE: Final = "logctl up --nodes"
+_INTER_BROKER: Final = "inter.broker.listener.name"
 _BOOTSTRAP_SERVERS: Final = "controller.quorum.bootstrap.servers"
 
 
@@ -99,13 +105,13 @@ def new_member(
 def entries(folder: Path, layout: ClusterLayout, member: LayoutMember) -> list[ConfigFileEntry]:
     """The settings of one node."""
     replicas = min(3, len(layout.members))
-    inner = "CONTROLLER" if member.votes else "INTERNAL"
+    inner = CONTROLLER if member.votes else INTER_BROKER
     settings = {
         "node.id": str(member.node_id),
         "process.roles": "broker,controller" if member.votes else "broker",
         "listeners": f"PLAINTEXT://127.0.0.1:{member.port},{inner}://127.0.0.1:{member.inner_port}",
-        "controller.listener.names": "CONTROLLER",
-        **({} if member.votes else {"inter.broker.listener.name": inner}),
+        "controller.listener.names": CONTROLLER,
+        **({} if member.votes else {_INTER_BROKER: inner}),
         **(
             {_BOOTSTRAP_SERVERS: layout.bootstrap_servers}
             if member.joined
@@ -120,23 +126,65 @@ def entries(folder: Path, layout: ClusterLayout, member: LayoutMember) -> list[C
 
 
 def with_client_listener(wanted: Sequence[ConfigFileEntry]) -> list[ConfigFileEntry]:
-    """The settings of a node, where the listener for clients, PLAINTEXT at first, has the first name of
-    listener.security.protocol.map if that one does not know PLAINTEXT."""
-    protocols = next((one.text for one in reversed(wanted) if one.name == "listener.security.protocol.map"), "")
-    names = [pair.partition(":")[0].strip() for pair in protocols.split(",") if pair.strip()]
-    if not names or "PLAINTEXT" in names:
-        return list(wanted)
+    """The settings of a node, with the name for its client listener that listener.security.protocol.map has."""
+    name = node_identity.client_listener({entry.name: entry.text for entry in wanted})
     first = next(place for place, one in enumerate(wanted) if one.name == "listeners")
-    renamed = wanted[first]._replace(text=wanted[first].text.replace("PLAINTEXT://", f"{names[0]}://"))
+    renamed = wanted[first]._replace(text=wanted[first].text.replace("PLAINTEXT://", f"{name}://"))
     return [*wanted[:first], renamed, *wanted[first + 1 :]]
+
+
+def between_nodes(settings: Mapping[str, str], password: Callable[[], str]) -> dict[str, str]:
+    """The settings to put over these, so that the nodes of a folder reach each other and are authorized.
+
+    Followers of a protected cluster have a listener of their own. Any free port serves, because brokers register it.
+    """
+    if not node_identity.is_protected(settings):
+        name = settings.get(_INTER_BROKER, node_identity.client_listener(settings))
+        return {} if name == "PLAINTEXT" else {_INTER_BROKER: name}
+    added = {_INTER_BROKER: settings.get(_INTER_BROKER, INTER_BROKER)}
+    if added[_INTER_BROKER] == INTER_BROKER and f"{INTER_BROKER}://" not in settings["listeners"]:
+        added["listeners"] = f"{settings['listeners']},{INTER_BROKER}://127.0.0.1:0"
+    protocols = {node_identity.client_listener(settings): "PLAINTEXT"} | protocols_of(settings)
+    with_password = node_identity.listeners_with_password(settings)
+    for name in with_password:
+        protocols[name] = "SASL_PLAINTEXT"
+        added |= _login(name, password())
+    added["listener.security.protocol.map"] = ",".join(f"{name}:{protocol}" for name, protocol in protocols.items())
+    if settings.get("authorizer.class.name") and (with_password or NODE_RULE in settings.values()):
+        added["super.users"] = ";".join(dict.fromkeys([*node_identity.super_users(settings), NODE_PRINCIPAL]))
+    return added
+
+
+def _login(listener: str, password: str) -> dict[str, str]:
+    prefix = f"listener.name.{listener.lower()}"
+    options = f'username="{NODE_USER}" password="{password}" user_{NODE_USER}="{password}"'
+    return {
+        f"sasl.mechanism.{'inter.broker' if listener == INTER_BROKER else 'controller'}.protocol": "PLAIN",
+        f"{prefix}.sasl.enabled.mechanisms": "PLAIN",
+        f"{prefix}.plain.sasl.jaas.config": f"{PLAIN_MODULE} required {options};",
+    }
 
 
 def check(
     folder: Path, layout: ClusterLayout, member: LayoutMember, given: Sequence[ConfigFileEntry]
 ) -> list[ConfigFileEntry]:
-    """The settings of one node and those given by the operator, checked. Raises UsageError."""
-    from logctl.engine.settings import Settings
-
+    """The settings of one node and those given by the operator, checked. Raises LogctlError."""
     wanted = with_client_listener(entries(folder, layout, member) + list(given))
-    Settings.of(wanted)
+    texts = {entry.name: entry.text for entry in wanted}
+    node_identity.check_running_nodes(folder, texts)
+    added = between_nodes(texts, lambda: node_identity.password(folder))
+    wanted += [ConfigFileEntry(name, text, _PLACE) for name, text in added.items() if texts.get(name) != text]
+    check_log_dirs(Settings.of(wanted), local.log_dir_of(folder, member.node_id))
     return wanted
+
+
+def check_log_dirs(settings: Settings, log_dir: Path) -> None:
+    """Raises UsageError unless the node keeps its metadata in `log_dir`, where `logctl down` looks for its process."""
+    if Path(settings.metadata_dir).resolve() != log_dir.resolve():
+        name = "metadata.log.dir" if settings.text("metadata.log.dir") else "log.dirs"
+        raise UsageError(
+            f"{settings.place(name)}: node {settings.node_id} must keep its metadata in {log_dir}, or `logctl down` "
+            "would not find it",
+            f"for a single node, list that directory first: -c log.dirs={log_dir},MORE; "
+            "other layouts need `logctl node start --config FILE`",
+        )

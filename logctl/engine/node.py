@@ -37,13 +37,13 @@ from logctl.engine.components import NodeComponents
 from logctl.engine.config_file import ConfigFileEntry
 from logctl.engine.event_loop import asyncio
 from logctl.engine.first_users import first_users
-from logctl.engine.limits import Limits
+from logctl.engine.limits import limits_of
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.log_dir_setup import LogDirSetup
 from logctl.engine.node_disk import NodeDisk
 from logctl.engine.node_log import NodeLog
-from logctl.engine.peers import PeerEndpoint, Peers
+from logctl.engine.peers import Peers
 from logctl.engine.poller import TickLoop
 from logctl.engine.port_owner import port_owner
 from logctl.engine.quorum.voters import VoterEndpoint
@@ -58,10 +58,6 @@ if TYPE_CHECKING:
     from logctl.engine.listeners.secured_listener import SecuredListener
 
 _LEAVE_S: Final = 5.0
-_LISTENER_NEEDED: Final = (
-    "A broker without a vote needs a listener of the name that inter.broker.listener.name has on every node (INTERNAL "
-    "where it is not set)"
-)
 _LOOK_S: Final = 1.0
 """Between two looks at the files of certificates."""
 _SAME_SIGNAL_S: Final = 0.5
@@ -107,10 +103,12 @@ def format_node(
 ) -> list[str]:
     """Prepare the log directories that the settings name; sentences about what was done. `controllers`: see
     `LogDirSetup.prepare`. `users`: passwords that a new cluster begins with. Raises LogctlError."""
-    folders = LogDirSetup(Settings.of(entries), RealDisk(), lambda kind, sentence: None)
+    settings = Settings.of(entries)
+    folders = LogDirSetup(settings, RealDisk(), lambda kind, sentence: None)
     try:
         folders.lock()
-        return folders.prepare(cluster_id, new_uuid, wall_ms(), controllers, first_users(users or {}))
+        done = folders.prepare(cluster_id, new_uuid, wall_ms(), controllers, first_users(users or {}))
+        return [*(f"warning: {message}" for message in settings.repeated), *done]
     finally:
         folders.unlock()
 
@@ -151,7 +149,7 @@ class NodeProcess:
         identities = self._folders.identities()
         cluster_id = identities[0].cluster_id
         self._say("start", f"Node {self.settings.node_id} of cluster {cluster_id} starts, process {os.getpid()}")
-        for remark in self.settings.remarks:
+        for remark in (*self.settings.repeated, *self.settings.remarks):
             self._say("settings", remark)
         self._describe(cluster_id, "starting", [])
         self._parts = NodeComponents(
@@ -164,11 +162,11 @@ class NodeProcess:
             clock=wall_ms,
             jitter=randrange,
         )
-        self._server = Server(self._parts.broker, limits(self.settings), self._say)
+        self._server = Server(self._parts.broker, limits_of(self.settings), self._say)
         self._server.secured = secured
         self._parts.check_listeners()
         bound = self._listen()
-        self._parts.settings_listeners.append(lambda: self._server.obey(limits(self.settings)))
+        self._parts.settings_listeners.append(lambda: self._server.obey(limits_of(self.settings)))
         self._peers = self._connect_peers()
         if secured:
             self._watch_listeners(secured)
@@ -190,23 +188,13 @@ class NodeProcess:
 
     def _connect_peers(self) -> Peers:
         """The connections to other nodes, each opened when there is a request for that node."""
-        addresses = self._parts.addresses
-        if self._parts.is_clustered:
-            self._access = PeerAccess(self.settings)
-        unknown: set[int] = set()
-
-        def find(node_id: int, lane: str) -> PeerEndpoint | None:
-            found = addresses.find(node_id)
-            if found is None and node_id not in unknown:
-                unknown.add(node_id)
-                self._say("peers", f"No address between nodes is known of node {node_id}. {_LISTENER_NEEDED}")
-            if found is None or self._access is None:
-                return None
-            return PeerEndpoint(found.host, found.port, self._access.of(found.name))
-
+        parts = self._parts
+        if parts.is_clustered:
+            is_only_voter = parts.metadata.raft.is_alone
+            self._access = PeerAccess(self.settings, parts.addresses, self._say, is_only_voter=is_only_voter)
         return Peers(
             self._loop,
-            find,
+            self._access.find if self._access else lambda node_id, lane: None,
             client_id=f"node-{self.settings.node_id}",
             timeout_ms=self.settings.integer("controller.quorum.request.timeout.ms"),
             on_response=self._server.tick_soon,
@@ -217,12 +205,13 @@ class NodeProcess:
         """Load certificates and settings of listeners anew when they have changed."""
         from logctl.engine.listeners.reload import ListenerReload
 
-        reload = ListenerReload(self.settings, secured, self._say)
+        reload = ListenerReload(self.settings, secured, self._say, lambda: not self._parts.broker.is_alone)
+        self._parts.broker.check_listeners = reload.check
 
         def look() -> None:
             if reload.look() and self._access is not None:
                 try:
-                    self._access = PeerAccess(self.settings)
+                    self._access.load()
                 except UsageError as error:
                     self._say("peers", f"Connections to other nodes are made as before: {error.message}")
 
@@ -230,13 +219,19 @@ class NodeProcess:
             look()
             self._loop.call_later(_LOOK_S, look_again)
 
-        self._parts.settings_listeners.append(look)
+        def settings_changed() -> None:
+            look()
+            reload.checks_certificates = True
+
+        self._parts.settings_listeners.append(settings_changed)
         look_again()
 
     def _for_clients(self, bound: list[ListenerAddress]) -> list[str]:
-        """The addresses for clients."""
-        apart = self.settings.inter_broker_listener if self._parts.is_clustered else None
-        return [one.address for one in bound if apart is None or one.name != apart.name]
+        """The addresses to show: an inter-broker listener only where it is the first listener."""
+        if not bound:
+            return [ListenerAddress(one.name, "", one.host, one.port).address for one in self._parts.addresses.own]
+        apart = self.settings.text("inter.broker.listener.name").upper() if self._parts.is_clustered else ""
+        return [one.address for one in bound if one is bound[0] or one.name != apart]
 
     def _give_up(self, reason: str) -> None:
         self._fatal_reason = reason
@@ -246,15 +241,12 @@ class NodeProcess:
     def _listen(self) -> list[ListenerAddress]:
         """The listeners of brokers, with the ports they really have."""
         settings, wanted = self.settings, self.settings.listeners
-        between: list[ListenerAddress] = []
-        if self._parts.is_clustered:
-            apart = settings.inter_broker_listener
-            between = [*settings.controller_listeners, *([apart] if apart else [])]
-        else:
+        controllers = settings.controller_listeners if self._parts.is_clustered else None
+        if controllers is None:
             for name in settings.items("controller.listener.names"):
                 self._say("settings", f"listener {name} is not opened: the quorum has no other member")
         try:
-            bound = self._server.start(self._loop, [one for one in wanted if one not in between], between)
+            bound = self._server.start(self._loop, wanted, controllers)
         except UsageError as error:
             raise _with_port_owner(error, settings) from error
         ports = {name: port for name, _, port in bound}
@@ -310,7 +302,7 @@ class NodeProcess:
         took_ms = int((time.monotonic() - begun) * 1000)
         server = "" if addresses[0].endswith(":9092") else f" -b {addresses[0]}"
         sentence = f"Ready at {' and '.join(addresses)} after {took_ms} ms"
-        if self.settings.listeners[0].protocol == "PLAINTEXT":
+        if self.settings.is_broker and self.settings.listeners[0].protocol == "PLAINTEXT":
             sentence += f"; next: logctl topic create NAME{server}"
         self._say("ready", sentence)
         for listener in self.on_ready:
@@ -324,7 +316,7 @@ class NodeProcess:
             state=state,
             pid=os.getpid(),
             addresses=addresses,
-            roles=["broker", "controller"] if self.settings.is_controller else ["broker"],
+            roles=sorted(self.settings.items("process.roles")) or ["broker", "controller"],
             log_dirs=self._folders.paths,
             started_ms=wall_ms(),
             diary=self._diary_path,
@@ -440,19 +432,6 @@ def new_cluster_id() -> str:
     return uuid_text(new_uuid())
 
 
-def limits(settings: Settings) -> Limits:
-    """The limits of connections in the settings. Without queued.max.request.bytes the node's own default holds."""
-    queued = settings.integer("queued.max.request.bytes")
-    return Limits(
-        request_max_bytes=settings.integer("socket.request.max.bytes"),
-        in_flight_max_bytes=queued if queued > 0 else Limits().in_flight_max_bytes,
-        connections_max=settings.integer("max.connections"),
-        connections_per_ip_max=settings.integer("max.connections.per.ip"),
-        creation_rate_per_ip=settings.integer("max.connection.creation.rate"),
-        idle_ms=settings.integer("connections.max.idle.ms"),
-    )
-
-
 def _secured_listeners(settings: Settings) -> dict[str, SecuredListener]:
     """The listeners with TLS or SASL. Their modules, and `ssl`, are loaded only where there are any."""
     if all(one.protocol == "PLAINTEXT" for one in (*settings.listeners, *settings.controller_listeners)):
@@ -492,7 +471,7 @@ def _raise_file_limit() -> None:
 
 def _with_port_owner(error: UsageError, settings: Settings) -> LogctlError:
     """Add the process that uses the port, when that can be found out."""
-    for listener in settings.listeners:
+    for listener in (*settings.listeners, *settings.controller_listeners):
         owner = port_owner(listener.port) if f":{listener.port}" in error.message else ""
         if owner:
             return UsageError(f"{error.message}; it is used by {owner}", error.hint)

@@ -42,7 +42,7 @@ Done = Callable[[Any], None]
 
 _FIRST_PAUSE_S: Final = 0.05
 _LONGEST_PAUSE_S: Final = 1.0
-_PROBE: Final = "probe"
+PROBE: Final = "probe"
 _RENEW_AFTER: Final = 0.85
 """The share of a login's lifetime after which it is renewed."""
 PLAIN: Final = Access()
@@ -95,9 +95,9 @@ class Peers:
 
     def probe(self, node_id: int) -> None:
         """Find out whether a process listens at that node's address, now and as soon as the line breaks."""
-        line = self._lines.get((node_id, _PROBE))
-        if line is None or line.endpoint != self._find(node_id, _PROBE):
-            line = self._open(node_id, _PROBE, line)
+        line = self._lines.get((node_id, PROBE))
+        if line is None or line.endpoint != self._find(node_id, PROBE):
+            line = self._open(node_id, PROBE, line)
         if line is not None:
             line.probe()
 
@@ -142,9 +142,11 @@ class Peers:
         if answers:
             self._on_response()
 
-    def report_refused(self, node_id: int) -> None:
-        self.refused(node_id)
-        self._on_response()
+    def report_refused(self, node_id: int, endpoint: PeerEndpoint) -> None:
+        """Only the probed address counts: a restarted node may vote before it has registered its other listeners."""
+        if endpoint == self._find(node_id, PROBE):
+            self.refused(node_id)
+            self._on_response()
 
     def note(self, sentence: str) -> None:
         self._say("peers", sentence)
@@ -174,6 +176,7 @@ class _Line:
         self._renewal: asyncio.TimerHandle | None = None
         self._trouble = ""
         self._probing = False
+        self._failed_handshakes = 0
         self._conversation = peers.conversation(node_id)
         self._waiting: deque[_Asked] = deque()
         self._outgoing = bytearray()
@@ -241,7 +244,7 @@ class _Line:
         self._connected = True
         self._peers.loop.remove_writer(bare)
         try:
-            self._channel = self.endpoint.access.channel(bare, self.endpoint.host)
+            self._channel = self.endpoint.access.channel(bare, self.endpoint.host, self._failed_handshakes)
         except (LogctlError, OSError, ValueError) as fault:
             self._break(f"TLS cannot begin: {fault}")
             return
@@ -412,7 +415,7 @@ class _Line:
     def _not_reached(self, code: int | None, reason: str) -> None:
         self.fail(reason)
         if code == errno.ECONNREFUSED:
-            self._peers.report_refused(self._node_id)
+            self._peers.report_refused(self._node_id, self.endpoint)
 
     def fail(self, reason: str, responses: Sequence[tuple[Done, Any]] = ()) -> None:
         """The line is broken: its requests fail, and the next attempt is a moment later. `responses` are responses that
@@ -424,6 +427,8 @@ class _Line:
             self._socket.close()
             self._socket = None
         self._closed_until_s = loop.time() + self._pause_s
+        if self._connected and not self._conversation.negotiated:
+            self._failed_handshakes += 1
         if self._connected and self._probing:
             loop.call_at(self._closed_until_s, self.probe)
         self._connected = False

@@ -107,7 +107,8 @@ class Server:
         """The work that is counted in a quota of time."""
         self._listening: list[socket.socket] = []
         self._held: list[tuple[socket.socket, str]] = []
-        self._between_nodes: frozenset[str] = frozenset()
+        self._controller_listeners: frozenset[str] = frozenset()
+        self._is_clustered = False
         self._accepted = 0
         self._tick_is_due = False
         self._turn_ends_tick = False
@@ -136,19 +137,20 @@ class Server:
         self,
         loop: asyncio.AbstractEventLoop,
         listeners: Sequence[ListenerAddress],
-        between_nodes: Sequence[ListenerAddress] = (),
+        controllers: Sequence[ListenerAddress] | None = None,
     ) -> list[tuple[str, str, int]]:
         """Listen; answers (listener name, host, port) of each, with the real port where 0 was asked for.
 
-        Where there are listeners `between_nodes`, these are served at once and the others from `admit_clients` on;
-        until then clients wait in the backlog. Raises UsageError when an address cannot be had; nothing is open then.
+        `controllers`: the controller listeners; None for a node without a cluster. In a cluster, connections to other
+        listeners wait until `admit_clients`. Raises UsageError when an address cannot be had; nothing is open then.
         """
         self.loop = loop
         self._clock_ahead_ms = self._clock() - int(loop.time() * 1000)
         opened: list[tuple[str, str, int]] = []
-        self._between_nodes = frozenset(listener.name for listener in between_nodes)
+        self._is_clustered = controllers is not None
+        self._controller_listeners = frozenset(listener.name for listener in controllers or ())
         try:
-            for listener in (*listeners, *between_nodes):
+            for listener in (*listeners, *(controllers or ())):
                 opened.append((listener.name, listener.host, self._listen(listener)))
         except OSError as problem:
             self._stop_listening()
@@ -211,7 +213,7 @@ class Server:
             sock.listen(_BACKLOG)
             sock.setblocking(False)
             port = sock.getsockname()[1]
-            if self._between_nodes and listener.name not in self._between_nodes:
+            if self._is_clustered and listener.name not in self._controller_listeners:
                 self._held.append((sock, listener.name))
             else:
                 self.loop.add_reader(sock, self._accept, sock, listener.name)
@@ -232,6 +234,9 @@ class Server:
     def _accept(self, listening: socket.socket, listener: str) -> None:
         self.now_ms = self._clock()
         for _ in range(_ACCEPTED_PER_TURN):
+            if pause_ms := self._quotas.pause_ms(listener, self.now_ms):
+                self._pause_accepting(listening, listener, pause_ms)
+                return
             try:
                 sock, address = listening.accept()
             except BlockingIOError:
@@ -245,18 +250,21 @@ class Server:
     def _breathe(self, listening: socket.socket, listener: str, problem: OSError) -> None:
         """Out of descriptors: leave the peers in the backlog for a second instead of spinning."""
         self.say("limits", f"Cannot accept connections: {problem.strerror}. Raise the limit of open files (ulimit -n)")
+        self._pause_accepting(listening, listener, 1000)
+
+    def _pause_accepting(self, listening: socket.socket, listener: str, pause_ms: float) -> None:
         self.loop.remove_reader(listening)
-        self.loop.call_later(1.0, self._listen_again, listening, listener)
+        self.loop.call_later(pause_ms / 1000, self._listen_again, listening, listener)
 
     def _listen_again(self, listening: socket.socket, listener: str) -> None:
         if listening in self._listening:
             self.loop.add_reader(listening, self._accept, listening, listener)
 
     def _admit(self, sock: socket.socket, host: str, port: int, listener: str) -> None:
-        of_node = listener in self._between_nodes
-        if not of_node and self._refused.refuses(self, sock, host):
+        at_controller = listener in self._controller_listeners
+        if not at_controller and self._refused.refuses(self, sock, host):
             return
-        refusal = self._quotas.admit(host, self.now_ms)
+        refusal = self._quotas.admit(host, self.now_ms, listener)
         if refusal is not None:
             self.metrics.connections_refused += 1
             self.say("limits", f"Refused a connection from {host}:{port}: {refusal}")
@@ -267,12 +275,12 @@ class Server:
             for option in _KEEPALIVE:
                 sock.setsockopt(*option)
         except OSError:
-            self._quotas.left(host)
+            self._quotas.left(host, listener)
             sock.close()
             return
         self._accepted += 1
         self.metrics.connections_accepted += 1
-        peer = Peer(self._accepted, host, port, listener, is_node=of_node)
+        peer = Peer(self._accepted, host, port, listener, at_controller=at_controller)
         secured = self.secured.get(listener)
         connection = Connection(self, sock, peer) if secured is None else secured.connection(self, sock, peer)
         self.connections[self._accepted] = connection
@@ -284,7 +292,7 @@ class Server:
         del self.connections[connection.peer.connection_id]
         self.patience.pop(connection, None)
         self.buffers.done(connection)
-        self._quotas.left(connection.peer.host)
+        self._quotas.left(connection.peer.host, connection.peer.listener)
         if self.spent and not self.ticking:
             self.tick_soon()
 
@@ -354,7 +362,7 @@ class Server:
             if appends.staged:
                 self._write()
             waiting.settle(now_ms)
-            if self._exchange_is_due or self._between_nodes:
+            if self._exchange_is_due or self._is_clustered:
                 self._exchange_is_due = False
                 broker.exchange(now_ms)
             if waiting.faults:

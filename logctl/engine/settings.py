@@ -5,6 +5,7 @@ Every text is parsed before anything is opened or changed, so a mistake is repor
 happened yet. An Apache config file works as it is: what has no effect here, because this node does not act on it or
 because there is no such setting (any more), is a remark for the log. A name that does not exist is refused only where
 it was given with `-c`, and both name the nearest one that does. Names with a plug-in's prefix are kept for the plug-in.
+The same holds behind the prefix of a listener. A protection that the node cannot give is refused (`protections.py`).
 """
 
 from __future__ import annotations
@@ -17,11 +18,14 @@ from logctl.engine.authorizer_settings import OF_AUTHORIZER, authorizer_of, desc
 from logctl.engine.broker.configs.described import BrokerSettingDescription
 from logctl.engine.catalogue import BadValue, SettingDefinition, Value
 from logctl.engine.config_file import ConfigFileEntry
+from logctl.engine.listeners import between_nodes
 from logctl.engine.listeners import settings as listener_settings
+from logctl.engine.listeners.prefixes import LISTENER_PREFIX, PrefixedName, setting_behind
+from logctl.engine.protections import replacement_for
 from logctl.errors import UsageError
 from logctl.security.acl_index import AclIndex
+from logctl.security.exposure import is_loopback
 
-LISTENER_PREFIX: Final = "listener.name."
 PLUGIN_PREFIXES: Final = ("rlmm.config.", "rsm.config.", "config.providers.", "metrics.")
 SHORTHANDS: Final = {"flush": "log.flush.policy"}
 SWIFT: Final = {
@@ -73,9 +77,11 @@ class Settings:
         self.of_authorizer: dict[str, ConfigFileEntry] = {}
         """Settings that Apache Kafka's authorizer reads; they are not among the broker's."""
         self.remarks: list[str] = []
+        self.repeated: list[str] = []
+        """Warnings about names that a file sets twice."""
         self._values: dict[str, Value] = {}
         self._dynamic: dict[str, Value] = {}
-        self._of_listeners: dict[str, str] = {}
+        self._of_listeners: dict[str, ConfigFileEntry] = {}
         self._dynamic_of_listeners: dict[str, str] = {}
         self.unfit: dict[str, str] = {}
         """What was set while the cluster runs and does not fit: names, and what is wrong."""
@@ -85,7 +91,7 @@ class Settings:
         """Checks every entry; a later entry of one name wins. Raises UsageError with the entry's place."""
         settings = cls({})
         known = catalogue.broker_settings()
-        for entry in config_providers.resolved(entries):
+        for entry in config_providers.resolved(settings._last_of_each(entries)):
             name = SHORTHANDS.get(entry.name, entry.name)
             setting = known.get(name)
             if setting is not None:
@@ -97,6 +103,15 @@ class Settings:
         settings._check_together()
         return settings
 
+    def _last_of_each(self, entries: Iterable[ConfigFileEntry]) -> list[ConfigFileEntry]:
+        last: dict[str, ConfigFileEntry] = {}
+        for entry in entries:
+            earlier = last.pop(entry.name, None)
+            if earlier is not None and earlier.from_file and entry.from_file:
+                self.repeated.append(f"{entry.place}: {entry.name} is set again, and replaces {earlier.place}")
+            last[entry.name] = entry
+        return list(last.values())
+
     def _take(self, setting: SettingDefinition, entry: ConfigFileEntry) -> None:
         self._values[setting.name] = _parsed(setting, entry)
         self.given[setting.name] = entry
@@ -104,19 +119,25 @@ class Settings:
             self.remarks.append(f"{entry.place}: {setting.name} is known but this node does not act on it")
 
     def _take_for_listener(self, name: str, entry: ConfigFileEntry) -> None:
-        setting = catalogue.broker_settings().get(name.removeprefix(LISTENER_PREFIX).partition(".")[2])
-        if setting is not None:
-            _parsed(setting, entry)
-        self._of_listeners[name] = entry.text
+        prefixed = PrefixedName.of(name)
+        if prefixed.setting is None:
+            self._unknown(entry, f"there is no setting {entry.name!r}", _hint(prefixed.base))
+            return
+        _parsed(prefixed.setting, entry)
+        self._of_listeners[name] = entry
+        if not prefixed.acted_on:
+            self.remarks.append(f"{entry.place}: {name} is known but this node does not act on it")
 
     def _pass_over(self, entry: ConfigFileEntry) -> None:
         if entry.name in OF_AUTHORIZER:
             self.of_authorizer[entry.name] = entry
-            return
-        sentence, hint = f"{entry.place}: there is no setting {entry.name!r}", _hint(entry.name)
+        else:
+            self._unknown(entry, f"there is no setting {entry.name!r}", _hint(entry.name))
+
+    def _unknown(self, entry: ConfigFileEntry, message: str, hint: str) -> None:
         if not entry.from_file:
-            raise UsageError(sentence, hint)
-        self.remarks.append(f"{sentence}; it is ignored ({hint})")
+            raise UsageError(f"{entry.place}: {message}", hint)
+        self.remarks.append(f"{entry.place}: {message}; it is ignored ({hint})")
 
     def overlay(self, texts: Mapping[str, str]) -> None:
         """Values that were set while the cluster runs: they come first. One that was stored by a version that did not
@@ -128,7 +149,9 @@ class Settings:
         self.unfit = dict(setting_rules.of_topics(texts))
         known = catalogue.broker_settings()
         for name, text in texts.items():
-            if name in known:
+            if (setting := setting_behind(name)) and (replacement := replacement_for(setting, text)):
+                self.unfit[name] = f"this node cannot enforce {name}; {replacement}"
+            elif name in known:
                 try:
                     self._dynamic[name] = catalogue.parse(known[name], text)
                 except BadValue as error:
@@ -153,7 +176,12 @@ class Settings:
     def of_listener(self, listener: str, name: str) -> str | None:
         """What was set for one listener alone: `listener.name.LISTENER.NAME`."""
         full = f"{LISTENER_PREFIX}{listener.lower()}.{name}"
-        return self._dynamic_of_listeners.get(full, self._of_listeners.get(full))
+        entry = self._of_listeners.get(full)
+        return self._dynamic_of_listeners.get(full, entry.text if entry else None)
+
+    def is_set(self, name: str) -> bool:
+        """Whether the value is the operator's, and not the default."""
+        return name in self.given or name in self._dynamic
 
     def integer(self, name: str) -> int:
         value = self.value(name)
@@ -211,11 +239,19 @@ class Settings:
         return [one for one in self._addresses("listeners") if one.name in controllers]
 
     @property
+    def inter_broker_name(self) -> str:
+        """The name of the listener that followers fetch from."""
+        return (self.text(_INTER_BROKER) or self.text("security.inter.broker.protocol")).upper()
+
+    @property
     def inter_broker_listener(self) -> ListenerAddress | None:
-        """The listener that other nodes alone use, if one is set apart for them."""
-        name = self.text(_INTER_BROKER).upper()
-        found = next((one for one in self.listeners if one.name == name), None)
-        return found if len(self.listeners) > 1 else None
+        """That listener with its advertised address. A single node need not have it."""
+        return next((one for one in self.advertised if one.name == self.inter_broker_name), None)
+
+    @property
+    def is_broker(self) -> bool:
+        roles = self.items("process.roles")
+        return not roles or "broker" in roles
 
     @property
     def is_controller(self) -> bool:
@@ -235,12 +271,12 @@ class Settings:
     @property
     def seeds(self) -> list[ListenerAddress]:
         """Where the quorum can be asked for. Raises UsageError."""
-        return [_seed(text, self._place(_SEEDS)) for text in self.items(_SEEDS)]
+        return [_seed(text, self.place(_SEEDS)) for text in self.items(_SEEDS)]
 
     @property
     def voters(self) -> list[QuorumVoterAddress]:
         """The fixed voters of the metadata quorum. Raises UsageError."""
-        return [_voter(text, self._place("controller.quorum.voters")) for text in self.items(_VOTERS)]
+        return [_voter(text, self.place("controller.quorum.voters")) for text in self.items(_VOTERS)]
 
     @property
     def advertised(self) -> list[ListenerAddress]:
@@ -263,42 +299,44 @@ class Settings:
         for name, one in catalogue.broker_settings().items():
             given = self.given.get(name)
             if given or not one.internal:
-                text = given.text if given else one.default
-                yield BrokerSettingDescription(
-                    name=name,
-                    value=text,
-                    given=given is not None,
-                    default=one.default,
-                    read_only=one.read_only,
-                    sensitive=one.sensitive,
-                    type_code=int(one.type),
-                    meaning=one.documentation,
-                    acted_on=one.acted_on,
-                )
+                yield _described(name, one, given, acted_on=one.acted_on)
+        for name in sorted({*self._of_listeners, *self._dynamic_of_listeners}):
+            prefixed = PrefixedName.of(name)
+            if prefixed.setting is not None:
+                described = _described(name, prefixed.setting, self._of_listeners.get(name), acted_on=prefixed.acted_on)
+                yield described._replace(default=None)
         yield from described_authorizer(self.of_authorizer)
 
     def _addresses(self, name: str) -> list[ListenerAddress]:
         protocols = self._protocols()
-        found = [_listener(text, protocols, self._place(name)) for text in self.items(name)]
+        found = [_listener(text, protocols, self.place(name)) for text in self.items(name)]
         if len({one.name for one in found}) < len(found):
-            raise UsageError(f"{self._place(name)}: two listeners have one name", "give each a name of its own")
+            raise UsageError(f"{self.place(name)}: two listeners have one name", "give each a name of its own")
         return found
 
     def _protocols(self) -> dict[str, str]:
         """The security protocol of each listener name."""
-        protocols = dict(_pair(text, self._place(_PROTOCOLS)) for text in self.items(_PROTOCOLS))
-        between_nodes = self.listener_names("controller.listener.names") + self.listener_names(_INTER_BROKER)
-        for plain in (*between_nodes, "CONTROLLER"):
-            protocols.setdefault(plain, "PLAINTEXT")
+        protocols = dict(_pair(text, self.place(_PROTOCOLS)) for text in self.items(_PROTOCOLS))
+        controllers = self.listener_names("controller.listener.names")
+        used = [text.partition("://")[0] for text in self.listener_names("listeners")]
+        used += [] if self.is_controller else controllers or ["CONTROLLER"]
+        is_secured = any(protocols.get(name, "PLAINTEXT") != "PLAINTEXT" for name in used)
+        for name in (*controllers, *self.listener_names(_INTER_BROKER), "CONTROLLER"):
+            if name not in protocols and is_secured and name in used:
+                pairs = ",".join(f"{one}:{protocols.get(one, 'PLAINTEXT')}" for one in dict.fromkeys(used))
+                raise UsageError(
+                    f"{self.place('listeners')}: listener {name} has no security protocol, beside secured listeners",
+                    f"to keep it in plain text, add the line {_PROTOCOLS}={pairs}",
+                )
+            protocols.setdefault(name, "PLAINTEXT")
         return protocols
 
     @property
-    def between_nodes(self) -> list[ListenerAddress]:
-        """The kinds of listeners at which other nodes are reached, those of controllers first. Without addresses: this
-        node need not have such a listener."""
+    def towards_controllers(self) -> list[ListenerAddress]:
+        """The listeners at which controllers are reached. Without addresses: a broker has no such listener itself."""
         protocols = self._protocols()
-        names = [*self.listener_names("controller.listener.names"), *self.listener_names(_INTER_BROKER)]
-        return [ListenerAddress(name, protocols[name], "", 0) for name in dict.fromkeys(names)]
+        names = self.listener_names("controller.listener.names") or ["CONTROLLER"]
+        return [ListenerAddress(name, protocols[name], "", 0) for name in names]
 
     @property
     def advertised_controllers(self) -> list[ListenerAddress]:
@@ -309,26 +347,29 @@ class Settings:
         found = (named.get(one.name, one) for one in self.controller_listeners)
         return [one._replace(host=own) if one.host in EVERYWHERE and one.name not in named else one for one in found]
 
-    def _place(self, name: str) -> str:
+    def place(self, name: str) -> str:
+        """Where a setting was given, for messages."""
         entry = self.given.get(name)
         return entry.place if entry else name
 
     def _check_together(self) -> None:
         if "node.id" in self.given and "broker.id" in self.given and self.value("node.id") != self.value("broker.id"):
-            raise UsageError(f"{self._place('broker.id')}: broker.id and node.id differ", "keep node.id")
+            raise UsageError(f"{self.place('broker.id')}: broker.id and node.id differ", "keep node.id")
         for broken in setting_rules.objections(self.value, self.given_texts()):
-            raise UsageError(f"{self._place(broken.name)}: {broken.sentence}")
+            raise UsageError(f"{self.place(broken.name)}: {broken.sentence}")
         self.authorizer()
-        self.remarks += remarks_on_authorizer(self.given.get("authorizer.class.name"), self.of_authorizer)
+        self.remarks += remarks_on_authorizer(self.text("authorizer.class.name"), self.of_authorizer)
         self._check_roles()
         self._check_voters()
         self._check_listeners()
 
     def _check_roles(self) -> None:
-        roles, place = self.items("process.roles"), self._place("process.roles")
-        if roles and "broker" not in roles:
-            hint = "process.roles=broker,controller makes this node both"
-            raise UsageError(f"{place}: a controller of this engine is a broker too", hint)
+        place = self.place("process.roles")
+        if not self.is_broker and (self.listeners or not self.controller_listeners):
+            raise UsageError(
+                f"{place}: a node that is no broker has only the listeners of controller.listener.names",
+                "listeners=CONTROLLER://HOST:9093 and controller.listener.names=CONTROLLER",
+            )
         if self.is_controller:
             return
         if not self.voters and not self.seeds:
@@ -336,15 +377,9 @@ class Settings:
                 f"{place}: this node has no vote, and nothing says where the quorum is",
                 f"name addresses of its voters: {_SEEDS}=HOST:PORT,HOST:PORT",
             )
-        if self.inter_broker_listener is None:
-            raise UsageError(
-                f"{place}: this node has no vote, and so needs a listener for the other nodes alone",
-                f"give it a port of its own: listeners=PLAINTEXT://HOST:9092,INTERNAL://HOST:9094 and "
-                f"{_INTER_BROKER}=INTERNAL",
-            )
 
     def _check_voters(self) -> None:
-        voters, place = self.voters, self._place(_VOTERS)
+        voters, place = self.voters, self.place(_VOTERS)
         ids = [voter.node_id for voter in voters]
         if voters and self.is_controller and self.node_id not in ids:
             raise UsageError(f"{place}: this node ({self.node_id}) is not among the voters", "name it too")
@@ -355,7 +390,7 @@ class Settings:
         if self.is_controller and not self.controller_listeners and (len(voters) > 1 or self.joins):
             others = f"there are {len(voters)} voters" if voters else "the quorum has other members"
             raise UsageError(
-                f"{place if voters else self._place(_SEEDS)}: {others}, but no listener is open to them",
+                f"{place if voters else self.place(_SEEDS)}: {others}, but no listener is open to them",
                 "name one in controller.listener.names and give its address in listeners",
             )
         if len(voters) > 1 or self.joins or self.controller_listeners:
@@ -368,30 +403,61 @@ class Settings:
                 self._take(known[name], ConfigFileEntry(name, text, "several nodes"))
 
     def _check_listeners(self) -> None:
-        if not self.listeners:
-            raise UsageError(f"{self._place('listeners')}: no listener is left for clients")
+        if self.is_broker and not self.listeners:
+            raise UsageError(f"{self.place('listeners')}: no listener is left for clients")
         for one in (*self.listeners, *self.controller_listeners):
-            listener_settings.check(self, one, self._place("listeners"))
-            if one.host not in LOOPBACK and (way := listener_settings.way_to_require_a_login(self, one)):
+            listener_settings.check(self, one, self.place("listeners"))
+            if not is_loopback(one.host) and (way := listener_settings.way_to_require_a_login(self, one)):
                 where = f"listener {one.name} at {one.address}"
                 self.remarks.append(f"{where} is open to the outside, without a login; to require one: {way}")
         self._check_advertised()
-        between = self.text(_INTER_BROKER).upper()
-        if between and between not in {one.name for one in self._addresses("listeners")}:
-            raise UsageError(f"{self._place(_INTER_BROKER)}: there is no listener {between}", "name one of listeners")
+        self._check_prefixes()
+        between_nodes.check_inter_broker_name(self)
+        if len(self.voters) > 1 or self.joins:
+            between_nodes.check_cluster_member(self)
+
+    def _check_prefixes(self) -> None:
+        names = {one.name for one in (*self._addresses("listeners"), *self.towards_controllers)}
+        for name, entry in self._of_listeners.items():
+            listener = PrefixedName.of(name).listener
+            if listener in names:
+                continue
+            if _PROTOCOLS in self.given and listener in self._protocols():
+                self.remarks.append(f"{entry.place}: {name} has no effect while listeners lacks {listener}")
+            else:
+                self._unknown(entry, f"there is no listener {listener}", f"there are {', '.join(sorted(names))}")
 
     def _check_advertised(self) -> None:
         for one in (*self.advertised, *self.advertised_controllers):
             if one.host in EVERYWHERE:
                 raise UsageError(
-                    f"{self._place(_ADVERTISED if _ADVERTISED in self.given else 'listeners')}: nobody can reach "
+                    f"{self.place(_ADVERTISED if _ADVERTISED in self.given else 'listeners')}: nobody can reach "
                     f"{one.name} at {one.address}, which is every address of their own machine",
                     f"say where this machine is reached: {_ADVERTISED}={one.name}://HOST:{one.port}, "
                     f"or write listeners={one.name}://:{one.port} to have its name told",
                 )
 
 
+def _described(
+    name: str, setting: SettingDefinition, given: ConfigFileEntry | None, *, acted_on: bool
+) -> BrokerSettingDescription:
+    return BrokerSettingDescription(
+        name=name,
+        value=given.text if given else setting.default,
+        given=given is not None,
+        default=setting.default,
+        read_only=setting.read_only,
+        sensitive=setting.sensitive,
+        type_code=int(setting.type),
+        meaning=setting.documentation,
+        acted_on=acted_on,
+    )
+
+
 def _parsed(setting: SettingDefinition, entry: ConfigFileEntry) -> Value:
+    if replacement := replacement_for(setting, entry.text):
+        asked = entry.name if entry.is_provided else f"{entry.name}={entry.text.strip()}"
+        raise UsageError(f"{entry.place}: this node cannot enforce {asked}, so it does not start", replacement)
     try:
         return catalogue.parse(setting, entry.text)
     except BadValue as error:

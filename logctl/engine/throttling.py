@@ -48,7 +48,7 @@ def count_quick_time(connection: Connection, table: QuotaTable[QuotaUsage], star
 def count_time(server: Server, request: Request[Any], table: QuotaTable[QuotaUsage], used_ns: int, answer: Any) -> None:
     """Count the time that the broker has taken for a request. Its client pauses, unless the response comes later."""
     server.counted_ns += used_ns
-    usage = None if request.peer.is_node else table.usage(request.peer, request.client_id, server.now_ms)
+    usage = None if request.from_node else table.usage(request.peer, request.client_id, server.now_ms)
     pause_ms = 0 if usage is None else _count_time(server, usage, used_ns)
     if answer is not PARKED:
         request.throttle_ms = max(request.throttle_ms, pause_ms)

@@ -13,7 +13,7 @@ ROOT = Path(__file__).parents[2] / "logctl"
 
 SHARED = {
     "logctl.errors", "logctl.files", "logctl.folders", "logctl.local", "logctl.local_cluster", "logctl.start_options",
-    "logctl.extras", "logctl.fsync", "logctl",
+    "logctl.extras", "logctl.fsync", "logctl.node_identity", "logctl",
 }  # fmt: skip
 
 # A room is the longest of these prefixes that a module's name starts with. Each lists the rooms it may import.
@@ -25,6 +25,7 @@ ARROWS = {
     "logctl.folders": {"logctl.errors"},
     "logctl.local": {"logctl.errors", "logctl.folders"},
     "logctl.start_options": {"logctl.errors", "logctl.local", "logctl.security"},
+    "logctl.node_identity": {"logctl.errors", "logctl.local", "logctl.security"},
     "logctl.local_cluster": {"logctl.errors", "logctl.local", "logctl.start_options"},
     "logctl.__main__": {"logctl", "logctl.cli"},
     "logctl.wire": {"logctl.errors"},

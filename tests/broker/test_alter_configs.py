@@ -22,7 +22,7 @@ from support.configs import (
     replace,
 )
 
-from logctl.engine.node import limits
+from logctl.engine.limits import limits_of
 from logctl.wire import errors
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from logctl.wire.messages.list_config_resources import ListConfigResourcesRequest
@@ -139,7 +139,7 @@ def test_settings_hold_after_a_restart(node: Assembled) -> None:
     put(node, BROKER, "1", message_max_bytes="5000", max_connections="7")
     node.settings.overlay({})
     node.restart()
-    assert limits(node.settings).connections_max == 7
+    assert limits_of(node.settings).connections_max == 7
     assert config(node, TOPIC, "orders", "max.message.bytes").value == "5000"
 
 

@@ -20,7 +20,7 @@ from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsReque
 from logctl.wire.messages.envelope import EnvelopeRequest, EnvelopeResponse
 from logctl.wire.messages.metadata import MetadataRequest
 
-NODE = Peer(1, "10.0.0.2", 9093, "CONTROLLER", is_node=True)
+NODE = Peer(1, "10.0.0.2", 9093, "CONTROLLER", "User:node", at_controller=True)
 
 
 @pytest.fixture
@@ -44,9 +44,10 @@ def test_the_client_decides_and_not_the_node(node: Assembled, host: str) -> None
     assert f"User:ann from {host} may not CREATE TOPIC 'orders'" in node.said("authorization")[0]
 
 
-def test_a_node_that_logs_in_needs_cluster_action(node: Assembled) -> None:
-    for principal, expected in (("User:ann", errors.CLUSTER_AUTHORIZATION_FAILED), ("User:node", errors.NONE)):
-        node.peer = Peer(1, "10.0.0.2", 9093, "CONTROLLER", principal, is_node=True)
+def test_a_node_needs_cluster_action(node: Assembled) -> None:
+    refused = errors.CLUSTER_AUTHORIZATION_FAILED
+    for principal, expected in (("User:ann", refused), ("User:ANONYMOUS", refused), ("User:node", errors.NONE)):
+        node.peer = Peer(1, "10.0.0.2", 9093, "CONTROLLER", principal, at_controller=True)
         assert node.ask(envelope_of(asked_by("User:admin")), 0).error_code == expected
 
 

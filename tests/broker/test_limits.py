@@ -47,4 +47,20 @@ def test_strangers_who_left_are_forgotten() -> None:
         if number:
             door.left(f"192.0.2.{number}")
     door.forget_strangers(10_000)
-    assert list(door._addresses) == ["192.0.2.0"]
+    assert [host for _, host in door._addresses] == ["192.0.2.0"]
+
+
+def test_clients_cannot_crowd_out_a_listener_between_nodes():
+    quotas = ConnectionQuotas(Limits(connections_max=1, counted_apart=frozenset({"INTERNAL"})))
+    admitted = [quotas.admit("192.0.2.1", 0, name) is None for name in ("A", "B", "INTERNAL", "INTERNAL")]
+    assert admitted == [True, False, True, False]
+
+
+def test_a_creation_rate_delays_only_its_listener():
+    quotas = ConnectionQuotas(Limits(creation_rates={"A": 10}))
+    accepted = 0
+    for now_ms in range(5000):
+        while not quotas.pause_ms("A", now_ms):
+            accepted += quotas.admit(OWN, now_ms, "A") is None
+        assert quotas.pause_ms("B", now_ms) == 0
+    assert accepted == 10 + 5 * 10

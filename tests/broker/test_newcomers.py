@@ -53,8 +53,6 @@ def test_a_leader_answers_the_question_that_waits_when_the_node_asks_more(
         live.run(lambda: live.room.change("orders", 0, **both))
         live.run(lambda: setattr(live.room.metadata, "image", knowing_the_other(live)))
         client = live.connect()
-        wait_until(lambda: len(live.server.connections) == 1, "the node to accept")
-        live.run(lambda: [setattr(one.peer, "is_node", True) for one in live.server.connections.values()])
         topic_id = live.room.metadata.image.topics["orders"].topic_id
         asked = FetchTopic(topic_id=topic_id, partitions=[FetchPartition(partition=0, partition_max_bytes=1 << 20)])
         who = ReplicaState(replica_id=OTHER, replica_epoch=0)

@@ -165,7 +165,7 @@ def test_who_may_not_join_leaves_no_trace(folder: Path, own: Callable[..., Comma
     (tmp_path / "strange").mkdir()
     (tmp_path / "strange" / "meta.properties").write_text("version=1\ncluster.id=another\nnode.id=4\n")
     assert "belongs to cluster another, and this is" in own("strange", code=5).err
-    assert "has two listeners" in own("other", "--listener", "PLAINTEXT://127.0.0.1:1", code=2).err
+    assert "needs a listener for clients" in own("other", "--listener", "CONTROLLER://127.0.0.1:1", code=2).err
     wrong = own("other", "-c", "num.partitions=many", code=2)
     assert "num.partitions" in wrong.err
     assert [path.name for path in tmp_path.iterdir()] == ["strange"]

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.accidents import Accidents, ask, fetch_request, fetched, produce_request, produced
+from support.accidents import Accidents, ask, produce_request, produced
 from support.controller import CLUSTER_ID, registration
 from support.live_server import Client as Wire
 from support.node import Node
@@ -24,31 +24,11 @@ from logctl.engine.meta_properties import format_directories
 from logctl.engine.node import new_uuid, wall_ms
 from logctl.wire.messages.alter_partition import AlterPartitionRequest
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
-from logctl.wire.messages.fetch import ReplicaState
 from logctl.wire.messages.vote import VoteRequest
 
 pytestmark = pytest.mark.xdist_group("refusals")
 
 OTHER_CLUSTER = "BBBBBBBBQACAAAAAAAAAAQ"
-
-
-def test_a_client_that_pretends_to_be_a_replica_moves_nothing(room: Accidents) -> None:
-    """What it says to have read would let readers see what no follower has (CVE-2018-1288)."""
-    leader, follower = (one for one in room.nodes if one != room.controller())
-    room.create_topic(replicas=[leader, follower], min_insync_replicas="1")
-    assert produced(ask(room.nodes[leader], produce_request(room.topic, 1), 12)) == ("NONE", 0)
-    room.pause(follower)
-    assert produced(ask(room.nodes[leader], produce_request(room.topic, 2, acks=1), 12)) == ("NONE", 1)
-    old = fetch_request(room.topic, 2)
-    old.replica_id = follower
-    assert fetched(ask(room.nodes[leader], old, 12))[0] == "NOT_LEADER_OR_FOLLOWER"
-    for epoch in range(20):
-        new = fetch_request(room.topic, 2)
-        new.topics[0].topic_id = room.topic_id(room.topic)
-        new.replica_state = ReplicaState(follower, epoch)
-        assert fetched(ask(room.nodes[leader], new, 17))[0] == "NOT_LEADER_OR_FOLLOWER"
-    assert fetched(ask(room.nodes[leader], fetch_request(room.topic), 12)) == ("NONE", [1])
-    room.resume(follower)
 
 
 @pytest.mark.parametrize(

@@ -28,12 +28,6 @@ def test_without_it_everything_is_allowed_and_what_has_no_effect_is_reported() -
     settings = node(None, users="User:root")
     assert settings.authorizer() is None
     assert settings.remarks == ["node.yaml:1: super.users is for an authorizer, and this node has none"]
-    settings = node("com.example.Own")
-    assert settings.authorizer() is None
-    assert settings.remarks == [
-        "node.yaml:1: com.example.Own is a Java class and is not loaded, so ACLs are not enforced "
-        f"({STANDARD} enforces them)"
-    ]
 
 
 def test_a_super_user_without_a_type_is_refused() -> None:

@@ -283,7 +283,7 @@ def test_controllers_cannot_use_passwords_that_lie_in_the_metadata() -> None:
         "sasl.mechanism.controller.protocol": "SCRAM-SHA-512",
     }
     with pytest.raises(UsageError, match="controllers cannot log in to each other with SCRAM-SHA-512"):
-        PeerAccess(settings(**given))
+        PeerAccess(settings(**given), None, print)
 
 
 def test_a_listener_with_tls_needs_a_certificate() -> None:

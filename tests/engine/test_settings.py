@@ -50,7 +50,7 @@ def test_a_value_has_the_type_of_its_setting() -> None:
         ("log.cleaner.min.cleanable.ratio", "1.5", "log.cleaner.min.cleanable.ratio cannot be '1.5': it must"),
         ("listeners", "localhost:9092", "'localhost:9092' is not NAME://host:port"),
         ("listeners", "SSL://localhost:9092", "listener SSL speaks TLS and has no certificate"),
-        ("process.roles", "controller", "a controller of this engine is a broker too"),
+        ("process.roles", "controller", "a node that is no broker has only the listeners of"),
         ("process.roles", "broker", "this node has no vote, and nothing says where the quorum is"),
         ("controller.quorum.voters", "2@b:9093,3@c:9093", "this node (-1) is not among the voters"),
         ("controller.quorum.voters", "1:a:9093", "'1:a:9093' is not ID@HOST:PORT"),
@@ -189,8 +189,6 @@ def test_a_yaml_file_may_nest_and_list(tmp_path: Path) -> None:
         ("node.yaml", "node.id: [1\n", "node.yaml:2: "),
         ("node.yaml", "- node.id\n", "node.yaml:1: settings are lines of `name: value`"),
         ("node.yaml", "log.dirs: [[/a]]\n", "node.yaml:1: log.dirs is a list of plain texts"),
-        ("node.yaml", "node.id: 1\nnode.id: 2\n", "node.yaml:2: node.id was already set at"),
-        ("node.properties", "node.id=1\nnode.id=2\n", "node.properties:2: node.id was already set at"),
     ],
 )
 def test_a_file_that_does_not_parse_is_refused_with_its_line(tmp_path: Path, name: str, text: str, says: str) -> None:

@@ -26,7 +26,8 @@ MEANT: Final = (
     (r"broker (listeners|listener.security.protocol.map|controller.listener.names) .*", "the only node of a quorum "
      "needs no listener for controllers, and such a listener speaks PLAINTEXT unless something else is said"),
     (r"broker controller.quorum.voters  ?", "the quorum of a new node is the node itself"),
-    (r"broker security.inter.broker.protocol .*", "nodes speak PLAINTEXT with one another"),
+    (r"(broker|dynamic) .* node cannot enforce ", "a protection that the node cannot give is refused"),
+    (r"dynamic sasl.kerberos.principal.to.local.rules ", "Kerberos is set in the settings file only"),
     (r"(broker|group) \S*rack.aware.assignment.tags x,x", "a tag that is named twice counts once"),
     (r"dynamic config.providers .*,.*", "Apache Kafka finds the empty entry only at its next start"),
 )  # fmt: skip

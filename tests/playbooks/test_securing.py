@@ -41,4 +41,4 @@ def test_a_cluster_is_secured_without_a_client_error(cluster):
     with steady_load(address, "orders", login):
         logctl("node", "secure", "require", "--data", data, "-C", "shop", "-y")
     logctl("topic", "list", "-b", address, code=7)
-    assert logctl("config", "get", "--broker", "1", "super.users").strip() == "User:admin;User:node"
+    assert logctl("config", "get", "--broker", "1", "super.users").strip() == "User:admin;User:__logctl_node"

@@ -83,8 +83,8 @@ def test_a_provided_secret_inside_a_wrong_value_is_not_shown(monkeypatch):
 
 def test_a_dynamic_setting_cannot_use_config_providers(monkeypatch):
     monkeypatch.setenv("SECRET", "canary")
-    dynamic = settings({}).with_dynamic({"ssl.provider": "${env:SECRET}"})
-    assert dynamic.text("ssl.provider") == "${env:SECRET}"
+    dynamic = settings({}).with_dynamic({"sasl.kerberos.service.name": "${env:SECRET}"})
+    assert dynamic.text("sasl.kerberos.service.name") == "${env:SECRET}"
 
 
 @pytest.mark.parametrize("length", [2**31 - 1, -1])

@@ -12,6 +12,7 @@ cable gets a connection, and no answer.
 
 from __future__ import annotations
 
+import re
 import socket
 from collections import defaultdict
 from threading import Event, Thread
@@ -40,12 +41,12 @@ class Cables:
         for one in self._sockets:
             _end(one)
 
-    def way(self, who: int, whom: int, port: int) -> int:
-        """The port where `who` finds `whom`, whose own is `port`."""
+    def way(self, whom: int, port: int) -> int:
+        """The port where other nodes find `whom`, whose own is `port`. A caller is known by its client id."""
         door = socket.create_server(("127.0.0.1", free_port()))
         self._sockets.append(door)
-        self._nodes |= {who, whom}
-        Thread(target=self._serve, args=(door, who, whom, port), daemon=True).start()
+        self._nodes |= {whom}
+        Thread(target=self._serve, args=(door, whom, port), daemon=True).start()
         named: int = door.getsockname()[1]
         return named
 
@@ -71,7 +72,7 @@ class Cables:
         for one in self._open.values():
             one.set()
 
-    def _serve(self, door: socket.socket, who: int, whom: int, port: int) -> None:
+    def _serve(self, door: socket.socket, whom: int, port: int) -> None:
         while not self._closed:
             try:
                 near, _ = door.accept()
@@ -87,8 +88,17 @@ class Cables:
             self._sockets.append(far)
             for one in (near, far):
                 one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            Thread(target=self._pump, args=(near, far, self._open[who, whom]), daemon=True).start()
+            Thread(target=self._connect, args=(near, far, whom), daemon=True).start()
+
+    def _connect(self, near: socket.socket, far: socket.socket, whom: int) -> None:
+        try:
+            caller = re.search(rb"node-(\d)", near.recv(256, socket.MSG_PEEK))
+        except OSError:
+            return
+        if caller:
+            who = int(caller[1])
             Thread(target=self._pump, args=(far, near, self._open[whom, who]), daemon=True).start()
+            self._pump(near, far, self._open[who, whom])
 
     def _pump(self, source: socket.socket, sink: socket.socket, is_open: Event) -> None:
         try:

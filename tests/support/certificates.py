@@ -86,5 +86,7 @@ class Authority:
     def issue(self, *names: str, expired: bool = False) -> Identity:
         end = datetime.now(UTC) - timedelta(days=1) if expired else None
         begin = datetime.now(UTC) - timedelta(days=2) if expired else None
-        leaf = self._ca.issue_cert(*names, common_name=names[0], not_before=begin, not_after=end)
+        leaf = self._ca.issue_cert(
+            *names, common_name=names[0], organization_unit_name="tests", not_before=begin, not_after=end
+        )
         return Identity(self._folder, names[0] + ("-expired" if expired else ""), leaf)

@@ -9,7 +9,7 @@ import inspect
 import re
 from importlib import import_module
 
-from logctl.engine.broker.dispatch import BETWEEN_NODES, SERVED, versions_answered
+from logctl.engine.broker.dispatch import SERVED, SERVED_BY_CONTROLLER, versions_answered
 from logctl.wire.api import API
 
 _HEAD = """\
@@ -27,14 +27,14 @@ def page() -> str:
     """The whole page."""
     rows = ["| Key | API | Advertised | Answered |", "| --- | --- | --- | --- |", *map(_row, SERVED)]
     left_out = ", ".join(f"{api.name} ({key})" for key, api in API.items() if key not in SERVED and api.on_brokers)
-    sections = "\n".join(_section(key) for key in sorted({*SERVED, *BETWEEN_NODES}))
-    return f"{_HEAD}" + "\n".join(rows) + f"\n\nNot served: {left_out}.\n\n{_between_nodes()}{sections}"
+    sections = "\n".join(_section(key) for key in sorted({*SERVED, *SERVED_BY_CONTROLLER}))
+    return f"{_HEAD}" + "\n".join(rows) + f"\n\nNot served: {left_out}.\n\n{_at_controller()}{sections}"
 
 
-def _between_nodes() -> str:
-    """The APIs between nodes, which have a listener of their own."""
-    rows = ["| Key | API | Advertised | Answered |", "| --- | --- | --- | --- |", *map(_row, BETWEEN_NODES)]
-    head = "## Between nodes\n\nServed on the listeners of `controller.listener.names`, which serve nothing else.\n\n"
+def _at_controller() -> str:
+    """The APIs of controller listeners."""
+    rows = ["| Key | API | Advertised | Answered |", "| --- | --- | --- | --- |", *map(_row, SERVED_BY_CONTROLLER)]
+    head = "## Controller listeners\n\nServed on `controller.listener.names`, which serve nothing else.\n\n"
     return head + "\n".join(rows) + "\n\n"
 
 

@@ -24,8 +24,8 @@ from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet
 
 LOOPBACK: Final = "127.0.0.1"
 
-Way = Callable[[int, int, int], int]
-"""(who, whom, port of the second) -> the port where the first finds the second."""
+Way = Callable[[int, int], int]
+"""(node, its port) -> the port where other nodes find it."""
 
 
 @contextmanager
@@ -36,7 +36,7 @@ def running_nodes(
     settings_of: Mapping[int, Mapping[str, str]] | None = None,
     *,
     named: bool = False,
-    way: Way = lambda who, whom, port: port,
+    way: Way | None = None,
     make: Callable[[Path, int, Mapping[str, str], int], Node] = Node,
     host: Callable[[int], str] = lambda node_id: LOOPBACK,
 ) -> Iterator[dict[int, Node]]:
@@ -53,7 +53,7 @@ def running_nodes(
     )
     nodes = {}
     for node_id, (outer, inner) in ports.items():
-        ways = [f"{one}@{host(one)}:{there if one == node_id else way(node_id, one, there)}"
+        ways = [f"{one}@{host(one)}:{there if one == node_id or not way else way(one, there)}"
                 for one, (_, there) in ports.items()]  # fmt: skip
         who = {"controller.quorum.bootstrap.servers": seeds} if named else {"controller.quorum.voters": ",".join(ways)}
         own = {
@@ -63,6 +63,11 @@ def running_nodes(
             **(settings or {}),
             **(settings_of or {}).get(node_id, {}),
         }
+        if way:
+            port = free_port()
+            own["advertised.listeners"] = f"INTERNAL://{LOOPBACK}:{way(node_id, port)}"
+            own["listeners"] += f",INTERNAL://{LOOPBACK}:{port}"
+            own["inter.broker.listener.name"] = "INTERNAL"
         nodes[node_id] = make(folder, outer, own, node_id)
         log_dir = local.log_dir_of(folder, node_id)
         format_directories(

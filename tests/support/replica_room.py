@@ -319,7 +319,7 @@ class Room:
             return
         asked = self.wire.popleft()
         request = read_request(
-            memoryview(bytearray(asked.frame))[4:], Peer(asked.source, "node", 0, is_node=True), self.now_ms
+            memoryview(bytearray(asked.frame))[4:], Peer(asked.source, "node", 0), self.now_ms
         )
         if asked.target == CONTROLLER:
             lost_before, lost_after = self.random.random() < 0.1, self.random.random() < 0.2

@@ -11,6 +11,7 @@ from pathlib import Path
 from logctl.engine.catalogue import SettingDefinition, broker_settings
 from logctl.engine.controller import group_configs, topic_configs
 from logctl.engine.controller.config_types import ConfigDefinition
+from logctl.engine.protections import PROTECTIONS
 from logctl.engine.settings import SWIFT
 
 PAGE = Path(__file__).parents[2] / "docs" / "settings.md"
@@ -45,9 +46,11 @@ and that before `log.retention.hours`; `-1` keeps records without limit of time.
 | Setting | A logctl node |
 | --- | --- |
 | a name that Apache Kafka 4.4 does not have (`zookeeper.connect`, a typing mistake) | in a file: ignored, with a line in the node's log; with `-c`: refused, with the nearest name that exists |
+| a name that a file sets twice | the last value holds, with a warning |
+| a name behind `listener.name.LISTENER.` | checked like the name without it; a listener that does not exist counts as a typing mistake |
 | a setting without effect | checked, and named in the node's log |
 | a reference to a provider that finds nothing | refused; Apache Kafka keeps the text `${...}` |
-| Java classes (`*.class`, `*.class.name`) | not loaded. `authorizer.class.name` knows Apache's own authorizer ([security.md](security.md#permissions)) |
+| Java classes (`*.class`, `*.class.name`) | not loaded; one that restricts clients [stops the start](#settings-that-stop-the-start) |
 | `listeners` | 127.0.0.1 unless set |
 | `max.connections`, `max.connections.per.ip`, `max.connection.creation.rate` | 2000, 200 and 100 unless set; unlimited in Apache Kafka |
 | `log.flush.policy`, short `flush` | does not exist in Apache Kafka. `acks`, the default: a write with `acks=all` is answered once it is on disk. `os`: once it is written, as Apache Kafka does |
@@ -58,12 +61,16 @@ def page() -> str:
     """The whole page."""
     settings = broker_settings().values()
     acted_on = [one for one in settings if one.acted_on]
-    without_effect = [one for one in settings if not one.acted_on and not one.internal]
+    without_effect = [one for one in settings if not one.acted_on and not one.internal and one.name not in PROTECTIONS]
     return "\n".join(
         [
             _HEAD,
             "Nodes that form a cluster detect a failed node sooner. Unless set, they use:\n",
             _table(("Setting", "Cluster of logctl nodes", "Apache Kafka"), _cluster_defaults()),
+            "## Settings that stop the start\n",
+            "A node cannot enforce these, with or without a listener's prefix. Defaults and Apache's standard classes "
+            "are accepted.\n",
+            _table(("Setting", "Instead"), ((f"`{name}`", one.replacement) for name, one in PROTECTIONS.items())),
             "## Broker settings that a node acts on\n",
             "*Changes*: at a restart, or while the node runs for one broker or for all.\n",
             _table(("Setting", "Default", "Changes", "Meaning"), map(_broker_row, acted_on)),

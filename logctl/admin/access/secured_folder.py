@@ -14,11 +14,10 @@ from typing import Final
 
 from logctl import local
 from logctl.errors import OperationFailed, UsageError
+from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE
 from logctl.start_options import load
 
 ADMIN: Final = "admin"
-_NODE: Final = "node"
-"""The principal of all nodes."""
 _DAYS: Final = 825
 _LISTENERS: Final = "listener.security.protocol.map"
 
@@ -40,23 +39,33 @@ def make_files(folder: Path) -> None:
     make(path.parent, [WantedCertificate("node", ("localhost", "127.0.0.1", "::1"))], _DAYS, replace=False)
     if not path.exists():
         _write_properties(path, path.with_name("ca.pem"))
+    make_private(folder)
+
+
+def make_private(folder: Path) -> None:
+    """Keep other local users from the records, and from secrets in the metadata log. Raises OperationFailed."""
+    try:
+        if folder.stat().st_mode & 0o077:
+            folder.chmod(0o700)
+    except OSError as error:
+        hint = "use a data folder that this user owns"
+        raise OperationFailed(f"{folder} cannot be closed to other users: {error.strerror}", hint) from None
 
 
 def secured_settings(folder: Path, client_listener: str) -> dict[str, str]:
     """Clients log in; nodes know each other by their certificates."""
     tls = admin_properties(folder).parent
-    nodes_alone = f"RULE:CN=[^,]*,OU=nodes/{_NODE}/"
     settings = {
         _LISTENERS: f"{client_listener}:SASL_SSL,CONTROLLER:SSL,INTERNAL:SSL",
         "ssl.keystore.location": str(tls / "node.pem"),
         "ssl.truststore.location": str(tls / "ca.pem"),
         "sasl.enabled.mechanisms": "SCRAM-SHA-512,SCRAM-SHA-256",
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        "super.users": f"User:{ADMIN};User:{_NODE}",
+        "super.users": f"User:{ADMIN};{NODE_PRINCIPAL}",
     }
     for name in ("controller", "internal"):
         settings[f"listener.name.{name}.ssl.client.auth"] = "required"
-        settings[f"listener.name.{name}.ssl.principal.mapping.rules"] = nodes_alone
+        settings[f"listener.name.{name}.ssl.principal.mapping.rules"] = NODE_RULE
     return settings
 
 

@@ -21,7 +21,7 @@ from collections.abc import Generator, Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl import local
+from logctl import local, node_identity, start_options
 from logctl.admin.changes.executor import Event, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Topic, Wants
@@ -69,6 +69,7 @@ class RestartRequest(NamedTuple):
                 )
         if not wanted:
             raise UsageError(f"there is no node of this cluster in {folder}", "name its data folder with --data")
+        node_identity.check_running_nodes(folder, start_options.load(folder).settings)
         last = _controller(session.cluster, session.deadline, metadata.controller_id)
         nodes = sorted((here[node_id] for node_id in dict.fromkeys(wanted)), key=lambda one: one.node_id == last)
         names = [Entity("topic", name) for name in look(session.cluster, session.deadline, ("topics",)).topics]

@@ -21,10 +21,9 @@ TAKES_WORDS = True
 def run(given: GivenOptions) -> int:
     if len(given.plain) != 1:
         raise Misused(PURPOSE)
-    from logctl.cli.local.foreground import quick_start
+    from logctl.cli.local.foreground import guarded, run_config
 
-    settings = [word for text in given.texts("override") for word in ("-c", text)]
-    code = quick_start(["node", "start", "--config", given.plain[0], *settings])
+    code = guarded(lambda: run_config(given.plain[0], given.texts("override"), "text", as_in_file=True))
     return code if code in (0, 130) else 1
 
 

@@ -138,13 +138,14 @@ def sweep() -> None:
         print(f"removed {path}: an ephemeral node that was killed had left it", file=sys.stderr)
 
 
-def run_config(config: str, settings: Sequence[str], log_format: str) -> None:
-    """Run the node of a config file until it is stopped."""
+def run_config(config: str, settings: Sequence[str], log_format: str, *, as_in_file: bool = False) -> None:
+    """Run the node of a config file until it is stopped. `as_in_file`: an unknown name in `settings` is a warning."""
     check_format(log_format)
     from logctl.engine.config_file import read_config
     from logctl.engine.node import run
 
-    run(read_config(config) + given_settings(settings), log_format=log_format)
+    given = [entry._replace(from_file=as_in_file) for entry in given_settings(settings)]
+    run(read_config(config) + given, log_format=log_format)
 
 
 def runs_already(folder: Path, port: int | None = None) -> bool:
@@ -195,12 +196,18 @@ def _is_port(text: str) -> bool:
 
 
 def _quick_up(flags: Flags) -> int | None:
+    if any(text.lstrip().startswith(("listener", "ssl.")) for text in flags.settings):
+        from logctl.admin.nodes.open_listeners import open_listeners
+
+        given = dict(text.replace(" ", "").partition("=")[::2] for text in flags.settings)
+        if "listeners" not in given or open_listeners(given):
+            return None  # `up` asks before it opens a listener
     port = int(flags.port) if flags.port else None
     if flags.ephemeral:
         if flags.data is not None:
             return None
         at = DEFAULT_PORT if port is None else port
-        return _guarded(lambda: run_ephemeral(at, flags.settings, flags.log_format or "text", flags.until_eof))
+        return guarded(lambda: run_ephemeral(at, flags.settings, flags.log_format or "text", flags.until_eof))
     if flags.until_eof:
         return None
     try:
@@ -209,11 +216,11 @@ def _quick_up(flags: Flags) -> int | None:
         return None  # Typer reports it
     if (folder / "nodes.json").exists():
         return None
-    return _guarded(lambda: run_up(folder, StartFlags(port, flags.settings, log_format=flags.log_format)))
+    return guarded(lambda: run_up(folder, StartFlags(port, flags.settings, log_format=flags.log_format)))
 
 
 def _quick_config(flags: Flags, config: str) -> int:
-    return _guarded(lambda: run_config(config, flags.settings, flags.log_format or "text"))
+    return guarded(lambda: run_config(config, flags.settings, flags.log_format or "text"))
 
 
 def _read(words: list[str], known: dict[str, str], switches: dict[str, str] | None = None) -> Flags | None:
@@ -234,7 +241,7 @@ def _read(words: list[str], known: dict[str, str], switches: dict[str, str] | No
     return flags
 
 
-def _guarded(command: Callable[[], None]) -> int:
+def guarded(command: Callable[[], None]) -> int:
     """As `cli.main` does it: a failure becomes a message and an exit code."""
     from logctl.cli.shell.exits import Exit, exit_code_for
 

@@ -87,6 +87,7 @@ def refuse_lost_quorum(folder: Path, layout: ClusterLayout) -> None:
 
 def give_votes(folder: Path, wait_s: float) -> None:
     """Finish what was begun, while all nodes of the folder run: let three of them vote. Raises LogctlError."""
+    from logctl.admin.access.secured_folder import admin_properties, is_secured
     from logctl.admin.cluster.deadline import Deadline
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.nodes.join import wait_until_in
@@ -104,6 +105,8 @@ def give_votes(folder: Path, wait_s: float) -> None:
             heard = (f"CONTROLLER://127.0.0.1:{member.inner_port}",)
             candidates.append(Candidate(member.node_id, identity["directory.id"], heard))
     target = ClusterTarget(",".join(f"127.0.0.1:{member.port}" for member in layout.members))
+    if is_secured(folder):
+        target = target._replace(command_config=str(admin_properties(folder)))
     with open_session(target, wait_s) as session:
         deadline = Deadline(wait_s)
         for member in layout.members:

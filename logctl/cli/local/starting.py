@@ -89,6 +89,11 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
             f"node {running[0].node_id} runs, and was started with other options: {_differences(before, after)}",
             f"leave them out, or stop all nodes first: `logctl down{local.data_flag(folder)}`",
         )
+    if (folder / TLS_FOLDER).exists():
+        from logctl.admin.access.secured_folder import is_secured, make_private
+
+        if is_secured(folder):
+            make_private(folder)
     return StartChoice(after._replace(port=asked.port or before.port), frozenset(given))
 
 

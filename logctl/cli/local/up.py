@@ -199,16 +199,21 @@ def several(folder: Path, count: int | None) -> bool:
 def start_one_detached(folder: Path, asked: StartFlags, wait_s: float) -> None:
     """Start the one node of a folder in the background, unless it runs, and return when it answers."""
     from logctl.engine import lifecycle
+    from logctl.engine.local_settings import check_log_dirs
+    from logctl.engine.settings import Settings
 
     chosen = choose(folder, asked)
     if runs_already(folder, asked.port):
         return
     entries = entries_of_one(folder, asked, chosen)
+    log_dir = local.log_dir_of(folder, 1)
+    settings = Settings.of(entries)
+    check_log_dirs(settings, log_dir)
+    has_tls = (settings.listeners or settings.controller_listeners)[0].protocol.endswith("SSL")
     make_folder(folder)
     prepare_secured(folder, entries)
     if sentence := chosen.taken_over(asked):
         note(sentence)
-    log_dir = local.log_dir_of(folder, 1)
     patience = StartProgress()
     with remembered_if_started(folder, chosen.options):
         started = lifecycle.start_detached(entries, folder / f"{log_dir.name}.log", chosen.log_format)
@@ -218,8 +223,9 @@ def start_one_detached(folder: Path, asked: StartFlags, wait_s: float) -> None:
         finally:
             patience.clear()
         node = local.describe(log_dir)
-        if not node.addresses or not lifecycle.answers(node.addresses[0], wait_s, entries):
-            raise OperationFailed(f"the node reports that it is ready, but does not answer at {node.addresses}")
+        if not node.addresses or not lifecycle.answers(node.addresses[0], wait_s, has_tls=has_tls):
+            started.end(signal.SIGTERM)
+            raise OperationFailed("the node did not answer after its start, and was stopped", f"see {log_dir}.log")
     remember_port(folder, chosen.options, node.addresses)
     note(f"node {node.node_id} is ready at {node.addresses[0]} (process {node.pid}, log in {node.diary})")
     note(next_steps(folder, node.addresses))
@@ -241,6 +247,7 @@ def _up_ephemeral(
         return
     check_format(log_format)
     from logctl.engine.ephemeral import Scratch, entries
+    from logctl.engine.local_settings import check_log_dirs
     from logctl.engine.settings import Settings
 
     given = given_settings(settings)
@@ -248,7 +255,7 @@ def _up_ephemeral(
     scratch = Scratch.make()
     try:
         wanted = entries(scratch, port, "logctl up --ephemeral") + given
-        Settings.of(wanted)
+        check_log_dirs(Settings.of(wanted), scratch.log_dir)
         _wait_for_ephemeral(scratch, wanted, log_format, wait_s)
     except BaseException:
         scratch.remove()

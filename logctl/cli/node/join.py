@@ -41,6 +41,7 @@ if TYPE_CHECKING:
 
 _PLACE: Final = "logctl node join"
 _BOOTSTRAP_SERVERS: Final = "controller.quorum.bootstrap.servers"
+_PROTOCOLS: Final = "listener.security.protocol.map"
 _PORT: Final = 9092
 _INNER_ABOVE: Final = 10_000
 
@@ -189,7 +190,7 @@ def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Sess
     config = log_dir.with_name(f"{log_dir.name}.properties")
     known = {entry.name: entry.text for entry in read_config(str(config))} if config.exists() else {}
     flags = _listeners(asked.listeners, asked.voter, welcome.listener) if asked.listeners else {}
-    here = {} if known or flags else _listeners(_defaults(session, asked.voter, welcome), asked.voter, welcome.listener)
+    here = {} if known or flags else _listeners(_defaults(session, asked, welcome), asked.voter, welcome.listener)
     fixed = {"node.id": str(node_id), "log.dirs": str(log_dir), _BOOTSTRAP_SERVERS: ",".join(welcome.seeds)}
     given = {entry.name: entry.text for entry in asked.given}
     wanted = {**_roles(asked.voter, welcome.listener), **here, **known, **flags, **fixed, **given}
@@ -208,26 +209,28 @@ def _roles(voter: bool, listener: str) -> dict[str, str]:
 
 
 def _listeners(given: Sequence[str], voter: bool, controllers: str) -> dict[str, str]:
-    """The settings of the listeners: one for clients, one for other nodes. Raises UsageError."""
+    """The settings of the listeners. Of several for a broker, the last is for replication. Raises UsageError."""
     from logctl.admin.nodes.voters import parse_listener
 
     names = [parse_listener(text)[0] for text in given]
-    if len(given) != 2 or len(set(names)) != 2:
+    of_broker = [name for name in names if name != controllers]
+    if not of_broker or (controllers in names) != voter:
         raise UsageError(
-            "a node that joins has two listeners: one for clients, and one for other nodes",
-            f"--listener PLAINTEXT://HOST:9092 --listener {controllers if voter else 'INTERNAL'}://HOST:19092",
+            f"a node that joins needs a listener for clients, and with --voter also the listener {controllers}",
+            "--listener PLAINTEXT://HOST:9092" + (f" --listener {controllers}://HOST:19092" if voter else ""),
         )
-    if voter:
-        if names[1] != controllers:
-            raise UsageError(f"the voters of this cluster listen as {controllers}, not as {names[1]}")
-        return {"listeners": ",".join(given)}
-    return {"listeners": ",".join(given), "inter.broker.listener.name": names[1]}
+    return {"listeners": ",".join(given)} | ({"inter.broker.listener.name": of_broker[-1]} if of_broker[1:] else {})
 
 
-def _defaults(session: Session, voter: bool, welcome: JoinInfo) -> list[str]:
+def _defaults(session: Session, asked: _Asked, welcome: JoinInfo) -> list[str]:
     """Listeners at the address by which this machine reaches the cluster."""
     from logctl.engine.settings import LOOPBACK
 
+    if session.approach.protocol != "PLAINTEXT" and not any(entry.name == _PROTOCOLS for entry in asked.given):
+        raise UsageError(
+            f"this cluster uses {session.approach.protocol}, and the new node would listen in plain text",
+            "give its listeners with --listener, and the cluster's security settings with -c: docs/security.md",
+        )
     address = session.cluster.entrance(session.deadline)
     host = _own_address(address.host, address.port)
     outer, inner = _PORT, _PORT + _INNER_ABOVE
@@ -237,7 +240,7 @@ def _defaults(session: Session, voter: bool, welcome: JoinInfo) -> list[str]:
         outer = free_port(outer)
         inner = free_port(min(outer + _INNER_ABOVE, 65535))
     at = f"[{host}]" if ":" in host else host
-    return [f"PLAINTEXT://{at}:{outer}", f"{welcome.listener if voter else 'INTERNAL'}://{at}:{inner}"]
+    return [f"PLAINTEXT://{at}:{outer}", f"{welcome.listener if asked.voter else 'INTERNAL'}://{at}:{inner}"]
 
 
 def _own_address(host: str, port: int) -> str:

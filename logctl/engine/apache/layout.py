@@ -22,14 +22,18 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl import start_options
+from logctl import node_identity, start_options
 from logctl.engine import catalogue
 from logctl.engine.apache.node import BOTH, ApacheNode, NodeFiles, flags_of_environment
 from logctl.engine.apache.parts import VERSION, check_version
 from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.settings import LISTENER_PREFIX, PLUGIN_PREFIXES, SHORTHANDS
+from logctl.engine.listeners.prefixes import LISTENER_PREFIX
+from logctl.engine.local_settings import between_nodes
+from logctl.engine.settings import PLUGIN_PREFIXES, SHORTHANDS
 from logctl.errors import UsageError
 from logctl.local import APACHE_FOLDER, APACHE_MEMORY, apache_file, log_dir_of, write_private
+from logctl.security.node_principal import NODE_RULE
+from logctl.security.sasl.jaas import SCRAM_MODULE
 
 DEFAULT_PORT: Final = 9092
 VOTERS_MAX: Final = 3
@@ -88,7 +92,7 @@ class ApacheLayout:
 
     def node(self, data: Path, member: ApacheMember) -> ApacheNode:
         """The process of a member."""
-        return ApacheNode(
+        node = ApacheNode(
             data / APACHE_FOLDER,
             member.port,
             member.controller_port,
@@ -104,10 +108,31 @@ class ApacheLayout:
             brokers=len(self.brokers),
             files=files_of(log_dir_of(data, member.node_id)),
         )
+        if _is_secured(self.settings):
+            node.settings = _secured(node.properties(), member, data)
+        return node
 
     def save(self, data: Path) -> None:
         """Save the layout in the folder."""
         save(data, self)
+
+
+def _is_secured(settings: Mapping[str, str]) -> bool:
+    """Whether these are the settings of `logctl up --secure`."""
+    return NODE_RULE in settings.values()
+
+
+def _secured(settings: Mapping[str, str], member: ApacheMember, data: Path) -> dict[str, str]:
+    """The settings of a secured folder, with the listeners and store types that Apache Kafka needs for them."""
+    clients = f"{node_identity.client_listener(settings)}://127.0.0.1:{member.port}"
+    secured = {"ssl.keystore.type": "PEM", "ssl.truststore.type": "PEM", **settings}
+    secured["listeners"] = clients + (f",CONTROLLER://127.0.0.1:{member.controller_port}" if member.votes else "")
+    secured |= between_nodes(secured, lambda: node_identity.password(data))
+    secured["advertised.listeners"] = secured["listeners"]
+    prefix = f"{LISTENER_PREFIX}{node_identity.client_listener(settings).lower()}"
+    for mechanism in ("scram-sha-256", "scram-sha-512"):
+        secured.setdefault(f"{prefix}.{mechanism}.sasl.jaas.config", f"{SCRAM_MODULE} required;")
+    return secured
 
 
 def files_of(log_dir: Path) -> NodeFiles:
@@ -319,7 +344,11 @@ def _with_quorum_ports(before: ApacheLayout, free_port: FreePort) -> ApacheLayou
 def given(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
     """The given settings by name; Apache Kafka checks their values. Raises UsageError."""
     known = catalogue.broker_settings()
+    settings = {entry.name: entry.text for entry in entries}
     for entry in entries:
+        is_of_secure = entry.name == "listener.security.protocol.map" or entry[:2] == ("ssl.mode", "require")
+        if is_of_secure and _is_secured(settings):
+            continue
         setting = known.get(SHORTHANDS.get(entry.name, entry.name))
         if entry.name in _SET_BY_LAYOUT:
             raise UsageError(
@@ -332,4 +361,4 @@ def given(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
         near = "" if setting or is_plugin else catalogue.similar(entry.name, known)
         if near:
             raise UsageError(f"{entry.place}: there is no setting {entry.name!r}", f"did you mean {near}?")
-    return {entry.name: entry.text for entry in entries}
+    return settings

@@ -29,6 +29,7 @@ from logctl.engine.port_owner import refuse_taken
 from logctl.errors import DeadlineExceeded, OperationFailed
 from logctl.files.properties import escaped
 from logctl.local import write_private
+from logctl.security.exposure import protocols_of
 
 BOTH: Final = ("broker", "controller")
 JVM_FLAGS: Final = ("-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20")
@@ -242,7 +243,10 @@ class ApacheNode:
             time.sleep(0.02)
 
     def answers(self, timeout_s: float = 2.0) -> bool:
-        return answers(self.address, timeout_s)
+        settings, port = self.properties(), self.address.rpartition(":")[2]
+        at_port = (text.strip() for text in settings.get("listeners", "").split(",") if text.endswith(f":{port}"))
+        name = next(at_port, "").partition("://")[0].upper()
+        return answers(self.address, timeout_s, has_tls=protocols_of(settings).get(name, name).endswith("SSL"))
 
     def failure(self) -> OperationFailed:
         """The error for a node that ended during its start, with the reason from its log."""

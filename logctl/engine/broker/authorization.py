@@ -1,9 +1,11 @@
 """Checks what the sender of a request may do, and reports what was refused.
 
 Without an authorizer everything is allowed. With one (`authorizer.class.name`) the ACLs of the metadata log decide
-(`security/acl_index.py`). The listeners between nodes are for nodes: who connects there without logging in acts as a
-node and is not checked; who has logged in does so with CLUSTER_ACTION, and is checked as on any other listener without
-it. A request that another node has forwarded is checked for the client that sent it.
+(`security/acl_index.py`). The principal is checked on every listener, User:ANONYMOUS too; a node is a principal with
+CLUSTER_ACTION. A request that another node has forwarded is checked for the client that sent it.
+
+A controller listener serves before the node has read all committed ACLs. Until then only super users are allowed, as in
+Apache Kafka: the ACL that denies may be in the unread part of the log.
 """
 
 from __future__ import annotations
@@ -12,8 +14,10 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
+from logctl.engine.broker.request import HERE
 from logctl.security import acl
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
+from logctl.security.acl_index import AuthorizationResult
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.errors import WireError
@@ -27,7 +31,9 @@ if TYPE_CHECKING:
     from logctl.wire.access_control import AccessControlEntry
 
 ANONYMOUS: Final = "User:ANONYMOUS"
-_FETCH: Final = 1
+_AT_CONTROLLER: Final = {1: AclOperation.CLUSTER_ACTION, 60: AclOperation.ALTER}
+"""The rights on the cluster that Fetch and DescribeCluster need at a controller listener."""
+_NOT_LOADED: Final = AuthorizationResult(False, "until the ACLs are loaded, only super.users are allowed")
 _OF_ACLS: Final = (18, 19)
 """The records that create and remove an ACL."""
 _AGAIN_MS: Final = 60_000
@@ -60,6 +66,8 @@ class Authorization:
         self.report = report
         self._reported: dict[str, _Reported] = {}
         self._entries: dict[bytes, AccessControlEntry] = {}
+        self.is_loaded = True
+        """False from `attach` on, until the node has caught up with the metadata log."""
         self.listeners: list[Callable[[], None]] = []
         """Called after every change of ACLs: what was allowed once may be forbidden now."""
 
@@ -70,6 +78,7 @@ class Authorization:
     def attach(self, metadata: MetadataLog) -> None:
         """Follow the ACLs of the metadata log. It must not have started: a node may lead the quorum, and check requests
         that other nodes forward, before its own logs are open."""
+        self.is_loaded = False
         self.follow(metadata.image.acls)
         metadata.listeners.append(self._image_changed)
 
@@ -109,47 +118,40 @@ class Authorization:
         api_key, peer = request.api_key, request.peer
         if api_key not in acl.KEYS:
             raise WireError(errors.CLUSTER_AUTHORIZATION_FAILED, f"API {api_key} has no row in the table of needs")
+        if peer.at_controller and not peer.is_forwarded:
+            request.from_node = self.may_on_cluster(request, AclOperation.CLUSTER_ACTION)
         if self._index is None:
             return
         need = acl.need_of(api_key)
-        if not need.any_of or self._acts_as_node(peer):
+        if peer.at_controller and api_key in _AT_CONTROLLER:
+            need = acl.Need((((_AT_CONTROLLER[api_key], AclResource.CLUSTER),),))
+        if not need.any_of or not need.whole_request:
             return
-        if need.whole_request:
-            allowed = any(
-                all(self.may(request, *right, CLUSTER_NAME, reported=False) for right in rights)
-                for rights in need.any_of
-            )
-            wanted = need.any_of[0][0]
-        else:
-            allowed = not (peer.is_node and api_key == _FETCH)
-            wanted = AclOperation.CLUSTER_ACTION, AclResource.CLUSTER
-        if not allowed:
-            self.may(request, *wanted, CLUSTER_NAME)
+        if not any(all(self.may_on_cluster(request, operation) for operation, _ in rights) for rights in need.any_of):
+            self.may(request, *need.any_of[0][0], CLUSTER_NAME)
             raise WireError(errors.CLUSTER_AUTHORIZATION_FAILED)
-
-    def _acts_as_node(self, peer: Peer) -> bool:
-        if not peer.is_node or peer.is_forwarded:
-            return False
-        if peer.principal == ANONYMOUS:
-            return True
-        assert self._index is not None
-        action = AclOperation.CLUSTER_ACTION, AclResource.CLUSTER
-        return self._index.decide(peer.principal, peer.host, *action, CLUSTER_NAME).allowed
 
     def may(
         self, request: Request[Any], operation: AclOperation, resource: AclResource, name: str, *, reported: bool = True
     ) -> bool:
         """May the sender do this to the thing called `name`? `reported`: a refusal is one, and not a filter's."""
-        if self._index is None:
-            return True
         peer = request.peer
-        decision = self._index.decide(peer.principal, peer.host, operation, resource, name)
-        if decision.allowed or self._acts_as_node(peer):
+        if self._index is None or peer is HERE:
+            return True
+        if self.is_loaded or peer.principal in self._index.super_users:
+            decision = self._index.decide(peer.principal, peer.host, operation, resource, name)
+        else:
+            decision = _NOT_LOADED
+        if decision.allowed:
             return True
         if reported:
+            remedy = ""
+            if operation is AclOperation.CLUSTER_ACTION:
+                users = ";".join([*sorted(self._index.super_users), peer.principal])
+                remedy = f". If only nodes have this principal, set super.users={users}"
             self._refused(
                 f"{peer.principal} from {peer.host} may not {operation.name} {resource.name} {name!r} "
-                f"({API[request.api_key].name}): {decision.reason}",
+                f"({API[request.api_key].name}): {decision.reason}{remedy}",
                 request.received_ms,
             )
         return False
@@ -174,11 +176,7 @@ class Authorization:
     def may_any(self, request: Request[Any], operation: AclOperation, resource: AclResource) -> bool:
         """Whether there is, or could be, a resource of that type to which the sender may do this."""
         peer = request.peer
-        return (
-            self._index is None
-            or self._index.allows_any(peer.principal, peer.host, operation, resource)
-            or self._acts_as_node(peer)
-        )
+        return self._index is None or self._index.allows_any(peer.principal, peer.host, operation, resource)
 
     def operations(self, request: Request[Any], resource: AclResource, name: str) -> int:
         """What the sender may do to it, as the bit field of Metadata and its like: bit n is set when operation n is

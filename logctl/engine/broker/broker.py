@@ -8,8 +8,8 @@ touches a socket.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, Protocol
 
 from logctl.engine.broker import dispatch
 from logctl.engine.broker.authorization import Authorization
@@ -24,7 +24,7 @@ from logctl.engine.broker.quotas.client_quotas import ClientQuotas
 from logctl.engine.broker.replication.directory_assignments import AssignmentsManager
 from logctl.engine.broker.replication.isr_manager import IsrManager
 from logctl.engine.broker.replication.throttles import ReplicationQuotas
-from logctl.engine.broker.request import PARKED, Answer, Peer, Request
+from logctl.engine.broker.request import HERE, PARKED, Answer, Request
 from logctl.security.acl import AclOperation, AclResource
 from logctl.wire.api import API
 from logctl.wire.errors import WireError
@@ -46,10 +46,6 @@ if TYPE_CHECKING:
     from logctl.engine.log.log import Log
     from logctl.security.acl_index import AclIndex
     from logctl.wire.schema import Message
-
-
-HERE: Final = Peer(-1, "here", 0, is_node=True)
-"""The sender of requests of this node to its own controller."""
 
 
 class NodeSettings(Protocol):
@@ -107,6 +103,8 @@ class Broker:
         self._forwarding: Forwarding
         self.not_created: dict[str, str] = {}
         """Internal topics that could not be created, each with the reason."""
+        self.check_listeners: Callable[[Mapping[str, str]], None] = lambda dynamic: None
+        """Raises UsageError where this node's listeners cannot take these dynamic settings."""
         self._here: dict[Request[Any], Done] = {}
         self.components = ComponentList()
         for component in (appends, waiting, replicas, self.cleaner, self.groups, metadata, AssignmentsManager(self)):
@@ -173,13 +171,15 @@ class Broker:
 
     def handle(self, request: Request[Any], now_ms: int) -> Answer:
         """The response, PARKED, or None when the connection must be closed (the node's log says why)."""
-        objection = dispatch.refusal(request.api_key, request.version, between_nodes=request.peer.is_node)
+        objection = dispatch.refusal(request.api_key, request.version, at_controller=request.peer.at_controller)
         if objection:
             self.say("request", f"{request.peer.host}:{request.peer.port} {objection}")
             return None
         route = dispatch.route(request.api_key)
         try:
             self.authorization.check(request)
+            if route.check is not None and not request.peer.at_controller:
+                route.check(self, request)
             if self._belongs_elsewhere(request):
                 self._forwarding.forward(request, now_ms)
                 return PARKED
@@ -188,7 +188,7 @@ class Broker:
             return route.refused(request, error)
 
     def _belongs_elsewhere(self, request: Request[Any]) -> bool:
-        return request.api_key in FORWARDED and not self.metadata.is_leader and not request.peer.is_node
+        return request.api_key in FORWARDED and not self.metadata.is_leader and not request.peer.at_controller
 
     def _refuse(self, request: Request[Any], error: WireError) -> None:
         answer = dispatch.route(request.api_key).refused(request, error)
@@ -251,7 +251,7 @@ class Broker:
     def forget(self, request: Request[Any]) -> None:
         """The connection of a parked request is closed."""
         self.waiting.cancel(request)
-        if request.peer.is_node:
+        if request.peer.at_controller:
             self.quorum_channel.forget(request)
 
     def log_dir_failed(self, log: Log, fault: DiskFault) -> None:

@@ -85,25 +85,29 @@ SERVED: Final = (
     20002,  # DescribeQuotaUsage
 )
 
-BETWEEN_NODES: Final = (
+SERVED_BY_CONTROLLER: Final = (
     1,  # Fetch, of the metadata log
     17,  # SaslHandshake
     18,  # ApiVersions
     19,  # CreateTopics
     20,  # DeleteTopics
+    29,  # DescribeAcls
     30,  # CreateAcls
     31,  # DeleteAcls
+    32,  # DescribeConfigs
     33,  # AlterConfigs
     36,  # SaslAuthenticate
     37,  # CreatePartitions
     38,  # CreateDelegationToken
     39,  # RenewDelegationToken
     40,  # ExpireDelegationToken
+    41,  # DescribeDelegationToken
     43,  # ElectLeaders
     44,  # IncrementalAlterConfigs
     45,  # AlterPartitionReassignments
     46,  # ListPartitionReassignments
     49,  # AlterClientQuotas
+    50,  # DescribeUserScramCredentials
     51,  # AlterUserScramCredentials
     52,  # Vote
     53,  # BeginQuorumEpoch
@@ -125,9 +129,8 @@ BETWEEN_NODES: Final = (
     82,  # UpdateRaftVoter
     94,  # UnregisterController
 )
-"""All that is served on the listeners that nodes use among themselves (controller.listener.names, and
-inter.broker.listener.name where that is set apart): the quorum, brokers that come and go, and what clients asked of a
-node that does not lead (`forwarding.py`)."""
+"""The APIs of the listeners in controller.listener.names: the quorum, registration of brokers, forwarded requests
+(`forwarding.py`), and tools that are given --bootstrap-controller (KIP-919)."""
 
 LOWEST_SERVED: Final = {0: 3, 17: 1}
 """Where the lowest version that is answered is higher than the lowest that is advertised: Produce, for the sake of old
@@ -144,13 +147,15 @@ class Route(NamedTuple):
 
     handle: Handler
     refused: Refusal
+    check: Callable[[Broker, Request[Any]], None] | None = None
+    """Runs on the broker that the client has asked, before a request is forwarded. Raises WireError."""
 
 
 @cache
 def route(api_key: int) -> Route:
     """The route of a served API; its messages and handler are imported here, at the first request."""
     module = import_module(f"logctl.engine.broker.handlers.{API[api_key].module_name}")
-    return Route(module.handle, getattr(module, "refused", refused))
+    return Route(module.handle, getattr(module, "refused", refused), getattr(module, "check", None))
 
 
 def refused(request: Request[Any], error: WireError) -> Message | None:
@@ -165,9 +170,9 @@ def refused(request: Request[Any], error: WireError) -> Message | None:
     return answer
 
 
-def refusal(api_key: int, version: int, *, between_nodes: bool = False) -> str:
+def refusal(api_key: int, version: int, *, at_controller: bool = False) -> str:
     """Why a request with this header cannot be read, as the end of a sentence for the node's log; empty when it can."""
-    if api_key not in (BETWEEN_NODES if between_nodes else SERVED):
+    if api_key not in (SERVED_BY_CONTROLLER if at_controller else SERVED):
         name = API[api_key].name if api_key in API else "which does not exist"
         return f"asked for API {api_key} ({name}), which this node does not serve"
     lowest, highest = versions_answered(api_key)

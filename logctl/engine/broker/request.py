@@ -45,8 +45,8 @@ Answer = Any
 
 @dataclass(slots=True)
 class Peer:
-    """The other end of a connection. `is_node`: connected to a listener between nodes. `is_forwarded`: a client of the
-    node that is connected, which has forwarded its request."""
+    """The other end of a connection. `at_controller`: connected to a controller listener, which selects the APIs and
+    grants no right. `is_forwarded`: a client of the connected node, which has forwarded its request."""
 
     connection_id: int
     host: str
@@ -55,12 +55,16 @@ class Peer:
     principal: str = "User:ANONYMOUS"
     client_software_name: str = "unknown"
     client_software_version: str = "unknown"
-    is_node: bool = False
+    at_controller: bool = False
     is_forwarded: bool = False
     login: LoginSession | None = None
     """Where the listener requires a login."""
     by_token: bool = False
     """The login was with a delegation token."""
+
+
+HERE: Final = Peer(-1, "here", 0, at_controller=True)
+"""The sender of requests of this node to its own controller."""
 
 
 @dataclass(slots=True, eq=False)
@@ -78,3 +82,5 @@ class Request(Generic[Body]):
     """In bytes, without the length in front of it."""
     throttle_ms: int = 0
     """How long the client has to pause after the response, because it is above a quota."""
+    from_node: bool = False
+    """A request of the quorum or of replication, by a principal with CLUSTER_ACTION. Client quotas do not apply."""

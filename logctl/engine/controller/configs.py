@@ -44,9 +44,12 @@ Outcome = tuple[Any, WireError | None]
 
 def alter_configs(controller: Controller, request: AlterRequest) -> Decision[AlterResponse]:
     """Change the configs that IncrementalAlterConfigs names, or replace the whole set of each resource."""
-    wanted = _replaced if isinstance(request, whole.AlterConfigsRequest) else _changed
-    records, outcomes = _decide(controller, request.resources, wanted)
+    records, outcomes = _decide(controller, request.resources, wanted_by(request))
     return Decision([] if request.validate_only else records, response_to(request, outcomes))
+
+
+def wanted_by(request: AlterRequest) -> Wanted:
+    return _replaced if isinstance(request, whole.AlterConfigsRequest) else _changed
 
 
 def response_to(request: AlterRequest, outcomes: Iterable[Outcome]) -> AlterResponse:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from logctl.engine.controller import delegation_tokens, scram_credentials
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.errors import UsageError
+from logctl.security.node_principal import NODE_PRINCIPAL, NODE_USER
 from logctl.security.sasl.login_session import Authenticated, LoginRules, PlainServer, ServerExchange
 from logctl.security.sasl.scram import FEWEST_ITERATIONS, fresh_nonce
 from logctl.security.sasl.scram_server import ScramCredential, ScramServer
@@ -33,7 +34,7 @@ class ListenerMechanisms:
     def __init__(self, own: ListenerSettings, before: ListenerMechanisms | None = None) -> None:
         """Raises UsageError."""
         self._keys: ProviderKeys | None = None if before is None else before._keys
-        self._session_max_ms = own.integer("connections.max.reauth.ms")
+        self._session_max_ms = {name: own.of_file(name).integer("connections.max.reauth.ms") for name in own.mechanisms}
         self._salt_secret = os.urandom(32)
         self._left_out: dict[str, UsageError] = {}
         self._acceptors: dict[str, Callable[[], ServerExchange]] = {"PLAIN": partial(PlainServer, own.plain_users())}
@@ -109,9 +110,9 @@ def _kerberos(own: ListenerSettings) -> Callable[[], ServerExchange]:
 def _scram_credential(broker: Broker, mechanism: int, name: str, is_token: bool) -> ScramCredential | None:
     if not is_token:
         stored = scram_credentials.credential(broker.image, name, mechanism)
-        return None if stored is None else _credential(stored, Authenticated(name))
+        return None if stored is None or name == NODE_USER else _credential(stored, Authenticated(name))
     token, key = delegation_tokens.token_by_id(broker.image, name), broker.metadata.rules.tokens.secret_key
-    if token is None or not key:
+    if token is None or not key or token.owner == NODE_PRINCIPAL:
         return None
     owner = Authenticated(token.owner.partition(":")[2], token.expiration_timestamp, by_token=True)
     return _credential(_salted_token(delegation_tokens.hmac_of(key, name), mechanism), owner)

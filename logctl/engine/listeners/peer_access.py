@@ -2,40 +2,99 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
+from logctl.engine.listeners.between_nodes import check_super_user, login_lines
 from logctl.engine.listeners.settings import ListenerSettings
-from logctl.engine.peers import PLAIN
+from logctl.engine.peers import PLAIN, PROBE, PeerEndpoint
 from logctl.errors import UsageError
 from logctl.security.channel import Access
 from logctl.security.sasl.client import Login, SaslLogin
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
+    from logctl.engine.broker.metadata.node_addresses import Addresses
     from logctl.engine.settings import ListenerAddress, Settings
 
 
 class PeerAccess:
-    """What connections to the listeners between nodes need, by the listener's name."""
+    """The address, TLS settings and login for each connection to another node."""
 
-    def __init__(self, settings: Settings) -> None:
-        """Raises UsageError."""
-        controllers = settings.listener_names("controller.listener.names")
-        self._accesses = {
-            one.name: _access(settings, one, of_controller=one.name in controllers)
-            for one in settings.between_nodes
-            if one.protocol != "PLAINTEXT"
-        }
-        self._first = self._accesses.get(controllers[0], PLAIN) if controllers else PLAIN
+    def __init__(
+        self, settings: Settings, addresses: Addresses, log: Callable[[str, str], None], *, is_only_voter: bool = False
+    ) -> None:
+        """Raises UsageError. The only voter starts without an inter-broker login: it may stay the only broker."""
+        self._settings = settings
+        self._addresses = addresses
+        self._log = log
+        self._is_only_voter = is_only_voter
+        self._reported: set[int] = set()
+        self.load()
 
-    def of(self, listener: str) -> Access:
-        """An address without a listener's name is that of a controller."""
-        return self._accesses.get(listener, PLAIN) if listener else self._first
+    def load(self) -> None:
+        """Read settings and files anew. Raises UsageError, and keeps the earlier state then."""
+        settings, listener = self._settings, self._settings.inter_broker_listener
+        controllers = {one.name: _access(settings, one, of_controller=True) for one in settings.towards_controllers}
+        brokers, remedy = None, "Give all brokers the same inter.broker.listener.name, and a listener of that name"
+        try:
+            if listener is not None:
+                brokers = _access(settings, listener, of_controller=False)
+        except UsageError as error:
+            if not self._is_only_voter:
+                raise
+            remedy = f"{error.message}; {error.hint}"
+        if settings.controller_listeners and not self._is_only_voter:
+            first = settings.controller_listeners[0]
+            if principal := _principal(ListenerSettings(settings, first), controllers[first.name]):
+                check_super_user(settings, first, principal)
+        self._controllers, self._brokers, self._remedy = controllers, brokers, remedy
+
+    def find(self, node_id: int, lane: str) -> PeerEndpoint | None:
+        """Where the connection of that lane goes."""
+        if lane not in (REPLICATION, PROBE):
+            return self._of_controller(node_id)
+        if lane == PROBE or self._addresses.is_of_earlier_release(node_id):
+            found = self._of_controller(node_id) or self._of_broker(node_id)
+        else:
+            found = self._of_broker(node_id)
+        if found is None and lane == REPLICATION and node_id not in self._reported:
+            self._reported.add(node_id)
+            name = self._settings.inter_broker_name
+            self._log("peers", f"Cannot replicate from broker {node_id} over listener {name}. {self._remedy}")
+        return found
+
+    def _of_controller(self, node_id: int) -> PeerEndpoint | None:
+        found = self._addresses.find(node_id)
+        if found is None:
+            return None
+        access = self._controllers.get(found.name) or next(iter(self._controllers.values()))
+        return PeerEndpoint(found.host, found.port, access)
+
+    def _of_broker(self, node_id: int) -> PeerEndpoint | None:
+        found = self._addresses.of_broker(node_id)
+        return None if found is None or self._brokers is None else PeerEndpoint(found.host, found.port, self._brokers)
+
+
+def _principal(own: ListenerSettings, access: Access) -> str | None:
+    """The principal of this node at that listener, where its password or certificate determines it."""
+    if isinstance(access.login, Login):
+        return f"User:{access.login.user}"
+    if access.login is not None or access.tls is None or own.client_auth == "none":
+        return None
+    from logctl.security.distinguished_name import subject
+    from logctl.security.principal_rules import PrincipalRules
+    from logctl.security.tls import own_certificates
+
+    certificate, *others = own_certificates(access.tls)
+    name = PrincipalRules(own.text("ssl.principal.mapping.rules")).name_of(subject(certificate))
+    return f"User:{name}" if name and not others else None
 
 
 def _access(settings: Settings, address: ListenerAddress, *, of_controller: bool) -> Access:
     own = ListenerSettings(settings, address)
-    if own.has_tls and settings.text("ssl.mode") == "allow":
+    if own.connects_in_plaintext:
         return PLAIN
     login = _login(own, of_controller=of_controller) if own.has_sasl else None
     access = Access(own.tls() if own.has_tls else None, login)
@@ -50,7 +109,7 @@ def _login(own: ListenerSettings, *, of_controller: bool) -> SaslLogin:
     setting = "sasl.mechanism.controller.protocol" if of_controller else "sasl.mechanism.inter.broker.protocol"
     mechanism = own.text(setting)
     if mechanism not in own.mechanisms:
-        hint = f"set {setting} to one of {', '.join(own.mechanisms)}"
+        hint = f"set {setting} to one of {', '.join(own.mechanisms)}" if of_controller else f"add {login_lines(own)}"
         raise UsageError(f"{setting}: nodes cannot log in to each other with {mechanism} at listener {own.name}", hint)
     if mechanism == "GSSAPI":
         return _kerberos(own.of_file(mechanism))

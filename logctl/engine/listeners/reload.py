@@ -8,9 +8,10 @@ and the node's log says why, once for each state of the files.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
+from logctl.engine.listeners import settings as listener_settings
 from logctl.engine.listeners.secured_listener import SecuredListener
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.errors import UsageError
@@ -30,31 +31,64 @@ class ListenerReload:
     """Keeps `listeners` up to date."""
 
     def __init__(
-        self, settings: Settings, listeners: dict[str, SecuredListener], say: Callable[[str, str], None]
+        self,
+        settings: Settings,
+        listeners: dict[str, SecuredListener],
+        say: Callable[[str, str], None],
+        has_peers: Callable[[], bool],
     ) -> None:
+        self._has_peers = has_peers
         self._settings = settings
         self._listeners = listeners
         self._say = say
-        self._sources = {name: self._source(one) for name, one in listeners.items()}
+        self.checks_certificates = False
+        """False during the start, when stored dynamic settings replace those of the file."""
+        self._refusing: set[str] = set()
+        self._sources = {name: _source(settings, one) for name, one in listeners.items()}
         self._faults: set[str] = set()
 
     def look(self) -> bool:
-        """Make anew what has changed; whether there was anything."""
+        """Make anew what has changed. True when there was a change, and no listener has refused its present files."""
         changed = False
         for name, before in list(self._listeners.items()):
-            source = self._source(before)
+            source = _source(self._settings, before)
             if source == self._sources[name]:
                 continue
             self._sources[name] = source
             try:
-                self._listeners[name] = SecuredListener(self._settings, before.address, before)
+                self._listeners[name] = self._replacement(self._settings, before)
             except UsageError as error:
+                self._refusing.add(name)
                 self._say("settings", f"{error.message}. The listener stays as it was. {error.hint}".strip())
             else:
                 changed = True
+                self._refusing.discard(name)
                 self._say("settings", f"Listener {name} has loaded its certificates and settings anew")
         self._refresh_mechanisms()
-        return changed
+        return changed and not self._refusing
+
+    def check(self, dynamic: Mapping[str, str]) -> None:
+        """Raises UsageError where a listener could not take these dynamic settings."""
+        settings = self._settings.with_dynamic(dynamic)
+        for before in self._listeners.values():
+            if _source(settings, before) != _source(self._settings, before):
+                listener_settings.check(settings, before.address, "with this change")
+                self._replacement(settings, before, keeps_subject=True)
+
+    def _replacement(
+        self, settings: Settings, before: SecuredListener, *, keeps_subject: bool = False
+    ) -> SecuredListener:
+        """Raises UsageError."""
+        after, own = SecuredListener(settings, before.address, before), ListenerSettings(settings, before.address)
+        if own.has_tls and self.checks_certificates:
+            from logctl.engine.listeners import certificate_change
+
+            certificate_change.check_certificates(own, before, after)
+            if keeps_subject:
+                certificate_change.check_subject(own, before, after)
+            if self._has_peers() and own.name in (settings.inter_broker_name, settings.towards_controllers[0].name):
+                certificate_change.check_between_nodes(own, before, after)
+        return after
 
     def _refresh_mechanisms(self) -> None:
         """Each fault is logged once, as long as it lasts."""
@@ -64,14 +98,15 @@ class ListenerReload:
             self._say("settings", sentence)
         self._faults = faults
 
-    def _source(self, listener: SecuredListener) -> tuple[object, ...]:
-        """What a listener is made of, to be compared."""
-        own = ListenerSettings(self._settings, listener.address)
-        tls = own.tls() if own.has_tls else None
-        stores = (tls.trust, tls.identity, tls.key) if tls is not None else ()
-        files = [_state(store.path) for store in stores if store is not None and store.path is not None]
-        modules = [own.login_text(mechanism) for mechanism in own.mechanisms]
-        return tls, files, own.client_auth, own.mechanisms, modules, [own.value(name) for name in _VALUES]
+
+def _source(settings: Settings, listener: SecuredListener) -> tuple[object, ...]:
+    """What a listener is made of, to be compared."""
+    own = ListenerSettings(settings, listener.address)
+    tls = own.tls() if own.has_tls else None
+    stores = (tls.trust, tls.identity, tls.key) if tls is not None else ()
+    files = [_state(store.path) for store in stores if store is not None and store.path is not None]
+    modules = [own.login_text(mechanism) for mechanism in own.mechanisms]
+    return tls, files, own.client_auth, own.mechanisms, modules, [own.value(name) for name in _VALUES]
 
 
 def _state(path: str) -> tuple[int, int, int] | None:

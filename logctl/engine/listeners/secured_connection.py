@@ -45,7 +45,7 @@ class SecuredConnection(Connection):
         """The connection is closed when the response to a failed login is sent."""
         self._stream: TlsStream | None = None
         if listener.context is not None:
-            self._stream = TlsStream(sock, listener.context)
+            self._stream = TlsStream(sock, listener.context, listener.excluded_suites)
             self.receive, self.transmit = self._receive_records, self._stream.transmit
         if listener.accepts_plaintext:
             self.receive = self._receive_first
@@ -203,4 +203,4 @@ _SASL_AUTHENTICATE: Final = 36
 
 
 def _reason(error: ssl.SSLError) -> str:
-    return (error.reason or str(error)).lower().replace("_", " ")
+    return (getattr(error, "reason", None) or str(error)).lower().replace("_", " ")

@@ -9,8 +9,9 @@ from logctl.engine.listeners.mechanisms import ListenerMechanisms
 from logctl.engine.listeners.secured_connection import SecuredConnection
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.errors import UsageError
+from logctl.security.cipher_suites import excluded_in_tls_1_3
 from logctl.security.principal_rules import PrincipalRules
-from logctl.security.tls import server_context
+from logctl.security.tls import own_certificates, server_context
 
 if TYPE_CHECKING:
     from logctl.engine.broker.request import Peer
@@ -27,6 +28,7 @@ class SecuredListener:
         self.name = own.name
         self.address = address
         self.accepts_plaintext = own.accepts_plaintext
+        self.excluded_suites = excluded_in_tls_1_3(own.items("ssl.cipher.suites"))
         self.rules = PrincipalRules(own.text("ssl.principal.mapping.rules"))
         self.failure_delay_ms = own.integer("connection.failed.authentication.delay.ms")
         self.login_bytes_max = own.integer("sasl.server.max.receive.size")
@@ -35,6 +37,7 @@ class SecuredListener:
             if own.has_sasl:
                 self.mechanisms = ListenerMechanisms(own, before.mechanisms if before else None)
             self.context = server_context(own.tls(), own.client_auth) if own.has_tls else None
+            self.certificates = own_certificates(own.tls()) if own.has_tls else []
         except UsageError as error:
             raise UsageError(f"listener {self.name}: {error.message}", error.hint) from None
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from logctl.engine import catalogue
 from logctl.engine.catalogue import Value
 from logctl.errors import UsageError
+from logctl.security.exposure import requires_login
 from logctl.security.sasl import jaas
 from logctl.security.secrets import Secret
 
@@ -84,6 +85,11 @@ class ListenerSettings:
         return self.has_tls and self._settings.text("ssl.mode") != "require"
 
     @property
+    def connects_in_plaintext(self) -> bool:
+        """Whether this node connects to that listener of other nodes without TLS and login."""
+        return self._settings.text("ssl.mode") == "allow" if self.has_tls else not self.has_sasl
+
+    @property
     def mechanisms(self) -> tuple[str, ...]:
         """The mechanisms of `sasl.enabled.mechanisms` that this node serves."""
         return tuple(name for name in self.items("sasl.enabled.mechanisms") if name in SERVED)
@@ -116,8 +122,9 @@ class ListenerSettings:
             identity=self._store(*_CERTIFICATE, "ssl.keystore.password"),
             key=self._store("", "ssl.keystore.key"),
             key_password=self._secret("ssl.key.password"),
-            check_host_name=self.text("ssl.endpoint.identification.algorithm").lower() == "https",
+            check_host_name=bool(self.text("ssl.endpoint.identification.algorithm")),
             versions=tuple(self.items("ssl.enabled.protocols")),
+            cipher_suites=tuple(self.items("ssl.cipher.suites")),
         )
 
     def _store(self, location: str, content: str, password: str = "") -> Store | None:
@@ -160,17 +167,17 @@ def _check_sasl(own: ListenerSettings, place: str) -> None:
         setting = f"listener.name.{own.name.lower()}.plain.sasl.jaas.config"
         raise UsageError(
             f"{place}: nobody can log in at listener {own.name}: PLAIN has no users",
-            f'{setting}=org.apache.kafka.common.security.plain.PlainLoginModule required user_NAME="PASSWORD";',
+            f'{setting}={jaas.PLAIN_MODULE} required user_NAME="PASSWORD";',
         )
 
 
 def way_to_require_a_login(settings: Settings, address: ListenerAddress) -> str:
     """The settings that make a listener require a login or certificate; empty when it does."""
     own = ListenerSettings(settings, address)
+    if requires_login(address.protocol, own.client_auth, settings.text("ssl.mode")):
+        return ""
     if own.accepts_plaintext:
         return "ssl.mode=require"
-    if own.has_sasl or (own.has_tls and own.client_auth == "required"):
-        return ""
     certificates = f"listener.name.{own.name.lower()}.ssl.client.auth=required"
     if own.has_tls:
         return certificates

@@ -24,6 +24,8 @@ from logctl.engine import sender
 _RECEIVED_BYTES: Final = 256 << 10
 _ENCRYPTED_AT_ONCE_BYTES: Final = 128 << 10
 HANDSHAKE_RECORD: Final = 0x16
+_HANDSHAKE_FAILURE: Final = bytes.fromhex("15030300020228")
+"""A fatal alert (RFC 8446, 6), sent in place of the ServerHello."""
 
 _received: Final = memoryview(bytearray(_RECEIVED_BYTES))
 
@@ -35,9 +37,13 @@ class NotTls(OSError):
 class TlsStream:
     """TLS over a connected socket that does not block."""
 
-    __slots__ = ("_begun", "_ended", "_incoming", "_outgoing", "_socket", "_tls", "_unsent", "established", "more")
+    __slots__ = (
+        "_begun", "_ended", "_excluded", "_incoming", "_outgoing", "_socket", "_tls", "_unsent", "established", "more",
+    )  # fmt: skip
 
-    def __init__(self, sock: socket.socket, context: ssl.SSLContext) -> None:
+    def __init__(self, sock: socket.socket, context: ssl.SSLContext, excluded: frozenset[str] = frozenset()) -> None:
+        """`excluded`: cipher suites that the context offers, and the settings do not allow."""
+        self._excluded = excluded
         self._socket = sock
         self._incoming = ssl.MemoryBIO()
         self._outgoing = ssl.MemoryBIO()
@@ -75,6 +81,11 @@ class TlsStream:
         try:
             self._tls.do_handshake()
         except ssl.SSLWantReadError:
+            cipher = self._tls.cipher() if self._excluded else None
+            if cipher and cipher[0] in self._excluded:
+                self._outgoing.read()
+                self._outgoing.write(_HANDSHAKE_FAILURE)
+                raise ssl.SSLError(0, "no shared cipher") from None
             raise BlockingIOError from None
         self.established = True
 

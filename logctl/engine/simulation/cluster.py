@@ -154,7 +154,7 @@ class SimulatedCluster:
     def _dial(self, source: int, target: int, lane: str) -> OutgoingEnd:
         def reach() -> ServerEnd | None:
             node = self.machines[target].node
-            return node.accept(source) if node is not None else None
+            return node.accept(source, lane) if node is not None else None
 
         way = self.faults.between(source, target, lane)
         return OutgoingEnd(self.loop, Random(self.random.random()), way, reach, lingers=lane != "forward")

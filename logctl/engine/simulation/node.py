@@ -17,6 +17,7 @@ from typing import Any, cast
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
+from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
 from logctl.engine.components import NodeComponents
 from logctl.engine.event_loop import asyncio
 from logctl.engine.flusher import Flushed, Flusher
@@ -165,7 +166,7 @@ class SimulatedServer(Server):
     work_ns = staticmethod(lambda: 1)
 
     def begin(self, loop: ProcessLoop, random: Random, between_nodes: frozenset[str] = frozenset()) -> None:
-        self._between_nodes = between_nodes
+        self._controller_listeners, self._is_clustered = between_nodes, bool(between_nodes)
         self.loop = cast(asyncio.AbstractEventLoop, loop)
         self._clock_ahead_ms = self._clock() - int(loop.time() * 1000)
         self._flusher = SimulatedFlusher(loop, random, self._flush_done)
@@ -265,11 +266,12 @@ class SimulatedNode:
         self.server.admit(end, 40_000 + len(self._ends))
         return client
 
-    def accept(self, caller: int) -> ServerEnd:
+    def accept(self, caller: int, lane: str) -> ServerEnd:
         """Another node connects."""
         end = ServerEnd(self._loop, self._random)
         self._ends.append(end)
-        self._process.call_soon(self.server.admit, end, 50_000 + len(self._ends), f"10.0.1.{caller}", BETWEEN_NODES)
+        listener = ADDRESS.name if lane == REPLICATION else BETWEEN_NODES
+        self._process.call_soon(self.server.admit, end, 50_000 + len(self._ends), f"10.0.1.{caller}", listener)
         return end
 
     def slow_down(self, slowest_s: float) -> None:

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from logctl.errors import UsageError
 
+PLAIN_MODULE: Final = "org.apache.kafka.common.security.plain.PlainLoginModule"
 SCRAM_MODULE: Final = "org.apache.kafka.common.security.scram.ScramLoginModule"
 _BETWEEN: Final = r"(?:\s|//[^\n]*|/\*.*?\*/)*+"
 _QUOTED: Final = r"""(?P<quote>["'])(?P<quoted>(?:\\.|(?!(?P=quote))[^\\])*)(?P=quote)"""

@@ -10,6 +10,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from types import MappingProxyType
 from typing import NamedTuple, Protocol
 
 from logctl.security.secrets import Secret, same_secret
@@ -37,11 +38,11 @@ class ServerExchange(Protocol):
 
 
 class LoginRules(NamedTuple):
-    """`mechanisms`: by name, what begins a login. `session_max_ms`: after which a client must log in again; 0 for
-    never."""
+    """`mechanisms`: by name, what begins a login. `session_max_ms`: by mechanism, after which a client must log in
+    again; 0 for never."""
 
     mechanisms: Mapping[str, Callable[[], ServerExchange]]
-    session_max_ms: int = 0
+    session_max_ms: Mapping[str, int] = MappingProxyType({})
 
 
 class LoginSession:
@@ -109,7 +110,8 @@ class LoginSession:
         if result.expires_ms is not None and result.expires_ms <= now_ms:
             raise self._refused("the token has expired")
         self.user, self.by_token, self._exchange = result.user, result.by_token, None
-        latest_ms = now_ms + self.rules.session_max_ms if self.rules.session_max_ms else None
+        session_max_ms = self.rules.session_max_ms.get(self._mechanism, 0)
+        latest_ms = now_ms + session_max_ms if session_max_ms > 0 else None
         self.ends_ms = min((end for end in (latest_ms, result.expires_ms) if end is not None), default=None)
 
     def _refused(self, reason: str) -> LoginFailed:

@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.engine.broker.controller_requests import answer_decided
 from logctl.engine.broker.request import Answer, Request
-from logctl.engine.controller.configs import AlterRequest, AlterResponse, alter_configs, response_to
+from logctl.engine.controller.configs import AlterRequest, AlterResponse, alter_configs, response_to, wanted_by
 from logctl.engine.controller.image import ResourceType
+from logctl.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.wire import errors
 from logctl.wire.errors import WireError
@@ -39,6 +40,36 @@ def handle(broker: Broker, request: Request[AlterRequest], now_ms: int) -> Answe
     )
 
 
+def check(broker: Broker, request: Request[AlterRequest]) -> None:
+    """Refuse a change that a listener cannot take: only this broker has the files. Raises WireError."""
+    if not broker.authorization.may_on_cluster(request, AclOperation.ALTER_CONFIGS):
+        return
+    for part in request.body.resources:
+        if part.resource_type != ResourceType.BROKER or not part.resource_name:
+            continue
+        if part.resource_name == str(broker.node_id):
+            _check_listeners(broker, request.body, part)
+        elif any(config.name.startswith(("listener.", "ssl.", "sasl.")) for config in part.configs):
+            raise _of_another_broker(broker, part.resource_name)
+
+
+def _check_listeners(broker: Broker, body: AlterRequest, part: Any) -> None:
+    rules, before = broker.metadata.rules, broker.image.broker_configs(broker.node_id)
+    try:
+        after = wanted_by(body)(rules.broker_list_default, before, part)
+        rules.check_broker_configs(part.resource_name, before, after)
+    except WireError:
+        return  # the controller refuses this resource alone
+    try:
+        broker.check_listeners({**broker.image.broker_configs(None), **after})
+    except UsageError as error:
+        raise WireError(errors.INVALID_REQUEST, ". ".join(filter(None, (error.message, error.hint)))) from None
+
+
+def _of_another_broker(broker: Broker, name: str) -> WireError:
+    return WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; broker {name} changes its own settings")
+
+
 def refused(request: Request[AlterRequest], error: WireError) -> AlterResponse:
     """The response with the same error for every resource."""
     return response_to(request.body, [(one, error) for one in request.body.resources])
@@ -51,10 +82,9 @@ def _refusal(broker: Broker, request: Request[Any], resource_type: int, name: st
     asked = CLUSTER_NAME if resource is AclResource.CLUSTER else name
     if not broker.may(request, AclOperation.ALTER_CONFIGS, resource, asked):
         return WireError(forbidden)
-    elsewhere = name.isdecimal() and int(name) != broker.node_id and not request.peer.is_node
+    elsewhere = name.isdecimal() and int(name) != broker.node_id and not request.peer.at_controller
     if resource_type == ResourceType.BROKER and elsewhere:
-        sentence = f"This is broker {broker.node_id}; broker {name} changes its own settings"
-        return WireError(errors.INVALID_REQUEST, sentence)
+        return _of_another_broker(broker, name)
     if resource_type == ResourceType.BROKER_LOGGER:
         return WireError(errors.INVALID_REQUEST, "The log of this node is its one logger, and has one level")
     return None

@@ -9,9 +9,9 @@ Not implemented: levels of loggers (the node's log has one), alter.config.policy
 
 from __future__ import annotations
 
-from logctl.engine.broker.configs.alter import handle, refused
+from logctl.engine.broker.configs.alter import check, handle, refused
 
-__all__ = ["API_KEY", "VERSIONS", "handle", "refused"]
+__all__ = ["API_KEY", "VERSIONS", "check", "handle", "refused"]
 
 API_KEY = 33
 VERSIONS = (0, 2)

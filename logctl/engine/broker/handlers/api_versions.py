@@ -13,7 +13,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from logctl.engine.broker.dispatch import BETWEEN_NODES, SERVED
+from logctl.engine.broker.dispatch import SERVED, SERVED_BY_CONTROLLER
 from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION, NEWEST_KRAFT_VERSION
 from logctl.engine.broker.request import Request
 from logctl.engine.controller.versions import SUPPORTED_FEATURES, served_features
@@ -38,7 +38,7 @@ _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
 
 def handle(broker: Broker, request: Request[ApiVersionsRequest], now_ms: int) -> ApiVersionsResponse:
     if request.version > VERSIONS[1]:
-        return unsupported(request.peer.is_node)
+        return unsupported(request.peer.at_controller)
     if request.version >= 3:
         if not _is_valid(request.body):
             return ApiVersionsResponse(error_code=errors.INVALID_REQUEST)
@@ -46,19 +46,19 @@ def handle(broker: Broker, request: Request[ApiVersionsRequest], now_ms: int) ->
             return ApiVersionsResponse(error_code=errors.REBOOTSTRAP_REQUIRED)
         request.peer.client_software_name = request.body.client_software_name
         request.peer.client_software_version = request.body.client_software_version
-    response = ApiVersionsResponse(api_keys=_ranges(request.peer.is_node))
+    response = ApiVersionsResponse(api_keys=_ranges(request.peer.at_controller))
     if request.version >= 3:
         _add_features(broker, response, lowest=0 if request.version >= 4 else 1)
     return response
 
 
-def unsupported(between_nodes: bool = False) -> ApiVersionsResponse:
+def unsupported(at_controller: bool = False) -> ApiVersionsResponse:
     """The answer, to be encoded in version 0, to a version that this node does not know."""
-    return ApiVersionsResponse(error_code=errors.UNSUPPORTED_VERSION, api_keys=_ranges(between_nodes))
+    return ApiVersionsResponse(error_code=errors.UNSUPPORTED_VERSION, api_keys=_ranges(at_controller))
 
 
-def _ranges(between_nodes: bool) -> list[ApiVersion]:
-    served = BETWEEN_NODES if between_nodes else SERVED
+def _ranges(at_controller: bool) -> list[ApiVersion]:
+    served = SERVED_BY_CONTROLLER if at_controller else SERVED
     return [ApiVersion(key, API[key].versions.lowest, API[key].versions.highest) for key in served]
 
 

@@ -1,7 +1,7 @@
 """DescribeCluster (60), versions 0 to 2: the cluster's id, its brokers and the authorized operations.
 
 Version 1 adds the kind of endpoint, version 2 fenced brokers on demand. Controllers (endpoint type 2) are those that
-vote, described on the listeners between nodes only, and brokers elsewhere only: MISMATCHED_ENDPOINT_TYPE otherwise.
+vote, described on controller listeners only, and brokers elsewhere only: MISMATCHED_ENDPOINT_TYPE otherwise.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ BROKERS, CONTROLLERS = 1, 2
 
 def handle(broker: Broker, request: Request[DescribeClusterRequest], now_ms: int) -> DescribeClusterResponse:
     body = request.body
-    served = CONTROLLERS if request.peer.is_node else BROKERS
+    served = CONTROLLERS if request.peer.at_controller else BROKERS
     if body.endpoint_type != served:
         return _wrong_endpoint(body.endpoint_type, served)
     if served == CONTROLLERS:

@@ -43,7 +43,7 @@ OBSERVED_MS: Final = 300_000
 
 
 def handle(broker: Broker, request: Request[DescribeQuorumRequest], now_ms: int) -> DescribeQuorumResponse:
-    if request.peer.is_node and not broker.metadata.is_leader:
+    if request.peer.at_controller and not broker.metadata.is_leader:
         return DescribeQuorumResponse(error_code=errors.NOT_CONTROLLER, error_message="This node does not lead")
     topics = [
         DescribeQuorumResponseTopicData(

@@ -25,7 +25,7 @@ VERSIONS = (0, 0)
 
 
 def handle(broker: Broker, request: Request[EnvelopeRequest], now_ms: int) -> Answer:
-    if not broker.metadata.raft.has_committed:
+    if not broker.metadata.raft.has_committed or not broker.authorization.is_loaded:
         raise WireError(errors.NOT_CONTROLLER, "This node does not lead, or does not know yet what is committed")
     inner = request_in(request)
     if inner.api_key not in FORWARDED:

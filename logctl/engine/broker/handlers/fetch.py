@@ -12,18 +12,18 @@ Errors: those of a session stand in the response itself (from version 7 on), tho
 version 16 on with the leader to ask instead (KIP-951). From version 12 on a client can send the epoch of its last
 record; the answer then says where its log diverges (KIP-595).
 
-On the listener between nodes the request is for the metadata log (`metadata/quorum_channel.py`), or from a follower. A
-follower reads to the end of the log, and its fetch offset confirms what it has on disk (`replication/followers.py`).
-Its broker epoch must be current: STALE_BROKER_EPOCH otherwise. When its offset is outside the log, the error comes with
-the log start offset; a new log start offset is sent at once. Throttled replicas that are not in sync get nothing while
-the rate is exceeded (`replication/throttles.py`).
+A controller listener serves the metadata log (`metadata/quorum_channel.py`). On every other listener a request with a
+replica id is from a follower, and needs CLUSTER_ACTION and the current broker epoch. A follower reads to the end of the
+log, and its fetch offset confirms what it has on disk (`replication/followers.py`). When its offset is outside the log,
+the error comes with the log start offset; a new log start offset is sent at once. Throttled replicas that are not in
+sync get nothing while the rate is exceeded (`replication/throttles.py`).
 
 The leader can name a preferred read replica in the consumer's rack (`rack_aware_selector.py`), with no records. An
 in-sync follower serves records below the high watermark that it knows. Until it has that from the leader, records above
 it are OFFSET_NOT_AVAILABLE; a consumer that is ahead of the follower's log gets OFFSET_OUT_OF_RANGE, and asks the
 leader.
 
-Not implemented: nothing. A client that sends a replica id gets NOT_LEADER_OR_FOLLOWER.
+Not implemented: followers before version 15, which send no broker epoch; they get NOT_LEADER_OR_FOLLOWER.
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.fetch_sessions import CachedPartition, Read, SessionlessFetchContext
 from logctl.engine.broker.metadata.loader import TOPIC_ID as METADATA_TOPIC_ID
+from logctl.engine.broker.metadata.node_addresses import replicates_at_controller
 from logctl.engine.broker.partition_lookup import leader_of, replica_of, topic_name
 from logctl.engine.broker.partitions.file_range import FileRange
 from logctl.engine.broker.partitions.purgatory import DelayedOperation
@@ -39,7 +40,7 @@ from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.broker.rack_aware_selector import FOLLOWERS_SINCE, chooses_by_rack, nearest
 from logctl.engine.broker.request import PARKED, Answer, Request
 from logctl.engine.log.disk import DiskFault
-from logctl.security.acl import AclOperation, AclResource
+from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import (
@@ -81,13 +82,15 @@ _MOST_TO_COPY: Final = 200
 
 def handle(broker: Broker, request: Request[FetchRequest], now_ms: int) -> Answer:
     body = request.body
-    if request.peer.is_node:
-        if any(topic.topic_id == METADATA_TOPIC_ID for topic in body.topics):
-            told = broker.quorum_channel.fetch(request, now_ms)
-            return PARKED if told is None else told
-        _check_broker(broker, body)
-        broker.hear_follower(body.replica_state.replica_id, body.max_wait_ms)
-    follower = body.replica_state.replica_id if request.peer.is_node else _NOT_A_REPLICA
+    if request.peer.at_controller and any(topic.topic_id == METADATA_TOPIC_ID for topic in body.topics):
+        response = broker.quorum_channel.fetch(request, now_ms)
+        return PARKED if response is None else response
+    follower = _follower_id(body)
+    if follower != _NOT_A_REPLICA or request.peer.at_controller:
+        if code := _follower_error(broker, request):
+            return _all_refused(body, code)
+        request.from_node = True
+        broker.hear_follower(follower, body.max_wait_ms)
     by_id = request.version >= _TOPIC_ID_FROM
     context = broker.sessions.begin(body, by_id=by_id, now_ms=now_ms, follower=follower)
     fetching = Fetching(broker, request, context, now_ms)
@@ -102,11 +105,33 @@ def handle(broker: Broker, request: Request[FetchRequest], now_ms: int) -> Answe
     return PARKED
 
 
-def _check_broker(broker: Broker, body: FetchRequest) -> None:
-    """Raises WireError unless the follower is a broker as it is registered now."""
-    registered = broker.metadata.image.brokers.get(body.replica_state.replica_id)
-    if registered is None or registered.epoch != body.replica_state.replica_epoch:
-        raise WireError(errors.STALE_BROKER_EPOCH)
+def _follower_error(broker: Broker, request: Request[FetchRequest]) -> int:
+    """The error for every partition, where the sender may not replicate."""
+    if not broker.may(request, AclOperation.CLUSTER_ACTION, AclResource.CLUSTER, CLUSTER_NAME):
+        return errors.TOPIC_AUTHORIZATION_FAILED
+    state = request.body.replica_state
+    registered = broker.metadata.image.brokers.get(state.replica_id)
+    if registered is None or registered.epoch != state.replica_epoch:
+        return errors.NOT_LEADER_OR_FOLLOWER
+    if request.peer.at_controller and not replicates_at_controller(registered):
+        return errors.NOT_LEADER_OR_FOLLOWER
+    return errors.NONE
+
+
+def _all_refused(body: FetchRequest, code: int) -> FetchResponse:
+    """The same error for every partition of the request, without a fetch session."""
+    if body.session_epoch > 0:
+        return FetchResponse(error_code=errors.FETCH_SESSION_ID_NOT_FOUND)
+    topics = [
+        FetchableTopicResponse(topic.topic, topic.topic_id, [_error(one.partition, code) for one in topic.partitions])
+        for topic in body.topics
+    ]
+    return FetchResponse(responses=topics)
+
+
+def _error(partition: int, code: int) -> PartitionData:
+    aborted: list[AbortedTransaction] | None = [] if code in _NOT_FOUND else None
+    return PartitionData(partition, code, high_watermark=-1, aborted_transactions=aborted, records=b"")
 
 
 class Fetching:
@@ -116,7 +141,7 @@ class Fetching:
         self, broker: Broker, request: Request[FetchRequest], context: SessionlessFetchContext, now_ms: int
     ) -> None:
         self.request = request
-        self.follower = request.body.replica_state.replica_id if request.peer.is_node else _NOT_A_REPLICA
+        self.follower = _follower_id(request.body)
         self._now_ms: int | None = now_ms
         self.replicas: list[Replica] = []
         self.broker = broker
@@ -192,8 +217,6 @@ class Fetching:
         asked = wanted.asked
         replica = self._find(wanted)
         self._check_serving(replica, asked)
-        if max(_replica_id(self.request.body), _NOT_A_REPLICA) != self.follower:
-            raise WireError(errors.NOT_LEADER_OR_FOLLOWER, "Replicas are copied over the listener between nodes")
         session = self._context.session
         if session is None:
             self.replicas.append(replica)
@@ -307,15 +330,12 @@ class Fetching:
     def _find(self, wanted: CachedPartition) -> Replica:
         broker = self.broker
         name = topic_name(broker.metadata.image, wanted.name, wanted.topic_id)
-        if not broker.may(self.request, AclOperation.READ, AclResource.TOPIC, name):
+        if not self.request.from_node and not broker.may(self.request, AclOperation.READ, AclResource.TOPIC, name):
             raise WireError(errors.TOPIC_AUTHORIZATION_FAILED)
         return replica_of(broker, name, wanted.asked.partition)
 
     def _failed(self, wanted: CachedPartition, error: WireError) -> PartitionData:
-        aborted: list[AbortedTransaction] | None = [] if error.code in _NOT_FOUND else None
-        told = PartitionData(
-            wanted.asked.partition, error.code, high_watermark=-1, aborted_transactions=aborted, records=b""
-        )
+        told = _error(wanted.asked.partition, error.code)
         if self.follower != _NOT_A_REPLICA and error.code == errors.OFFSET_OUT_OF_RANGE:
             told.log_start_offset = self._find(wanted).log.start_offset
         if self.request.version >= _LEADER_TOLD_FROM and error.code in _LEADER_MOVED:
@@ -363,8 +383,8 @@ class ParkedFetch(DelayedOperation):
         self._fetching.broker.reply(self.request, self._fetching.answer(now_ms))
 
 
-def _replica_id(body: FetchRequest) -> int:
-    return body.replica_id if body.replica_id != _NOT_A_REPLICA else body.replica_state.replica_id
+def _follower_id(body: FetchRequest) -> int:
+    return max(body.replica_id, body.replica_state.replica_id, _NOT_A_REPLICA)
 
 
 _NO_EPOCH: Final = EpochEndOffset()

@@ -214,3 +214,26 @@ class BrokerLifecycle:
             elif self.stage is Stage.FENCED:
                 self.stage = Stage.SERVING
                 self._on_unfenced()
+
+
+class ControllerLifecycle(BrokerLifecycle):
+    """Of a node with process.roles=controller: it registers no broker, and serves once it has caught up."""
+
+    def tick(self, now_ms: int) -> None:
+        if self._metadata.has_failed:
+            self._stop_without_metadata_log()
+        elif self.stage is Stage.REGISTERING and self._has_caught_up():
+            for _ in self._open_logs():
+                pass
+            self.stage = Stage.SERVING
+            self._on_unfenced()
+
+    def _has_caught_up(self) -> bool:
+        metadata = self._metadata
+        return bool(metadata.image.metadata_version) and 0 < metadata.high_watermark <= metadata.applied_offset
+
+    def next_deadline_ms(self) -> int | None:
+        return None
+
+    def leave(self) -> None:
+        self.stage = Stage.GONE

@@ -48,7 +48,7 @@ def request_in(envelope: Request[EnvelopeRequest]) -> Request[Any]:
             node.port,
             node.listener,
             f"{principal.type}:{principal.name}",
-            is_node=True,
+            at_controller=True,
             is_forwarded=True,
             by_token=principal.token_authenticated,
         )

@@ -1,9 +1,11 @@
 """The addresses of other nodes.
 
-All requests to a voter go to its controller listener. The newest of these sources counts: the voters in the metadata
+Requests to a controller go to its controller listener. The newest of these sources counts: the voters in the metadata
 log, those in the settings (controller.quorum.voters), the leader's address in responses of other nodes, registrations
-of controllers. Requests to a broker without such a listener go to the one of its registration that is named
-`inter.broker.listener.name`.
+of controllers.
+
+Followers fetch from the inter-broker listener in the leader's registration. Nodes of earlier releases replicate over
+the controller listener instead; a pair with such a node does so too, so that a cluster is upgraded node by node.
 
 controller.quorum.bootstrap.servers has the addresses for finding an unknown quorum. They stand for nodes with ids of
 their own, below -1.
@@ -12,17 +14,31 @@ their own, below -1.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from logctl.engine.broker.metadata.voter_records import KRAFT_VERSION
 from logctl.engine.quorum.voters import VoterEndpoint
 
 if TYPE_CHECKING:
     from logctl.engine.broker.metadata.metadata_log import MetadataLog
+    from logctl.engine.controller.image import BrokerRegistration
 
-INTER_BROKER: Final = "INTERNAL"
-"""How the listener between brokers is called where inter.broker.listener.name is not set."""
 CANDIDATE: Final = -2
 _FIRST_SEED: Final = -3
+
+
+class InterBrokerListener(NamedTuple):
+    """`protocol`: the security protocol that this node connects with, numbered as in registrations. `earlier_name`: the
+    listener at which a broker of an earlier release serves followers, if that broker is no controller."""
+
+    name: str
+    protocol: int
+    earlier_name: str
+
+
+def replicates_at_controller(broker: BrokerRegistration) -> bool:
+    """Whether the broker is of an earlier release. Later releases and Apache Kafka register with kraft.version."""
+    return KRAFT_VERSION not in broker.features
 
 
 class Addresses:
@@ -35,7 +51,7 @@ class Addresses:
         own: Sequence[VoterEndpoint] = (),
         fixed: Mapping[int, VoterEndpoint] | None = None,
         seeds: Sequence[VoterEndpoint] = (),
-        inter_broker: str = INTER_BROKER,
+        inter_broker: InterBrokerListener | None = None,
     ) -> None:
         self.own = tuple(own)
         self._metadata = metadata
@@ -47,13 +63,13 @@ class Addresses:
         """The address of CANDIDATE: a node that is to become a voter, and must prove its identity first."""
 
     def find(self, node_id: int) -> VoterEndpoint | None:
-        """None for a node of which nothing is known."""
+        """The controller listener of a node, bootstrap server or candidate; None where none is known."""
         if node_id == CANDIDATE:
             return self.candidate
         if node_id <= _FIRST_SEED:
             place = _FIRST_SEED - node_id
             return self._seeds[place] if place < len(self._seeds) else None
-        return self.of_controller(node_id) or self._of_broker(node_id)
+        return self.of_controller(node_id)
 
     def of_controller(self, node_id: int) -> VoterEndpoint | None:
         """The address of its controller listener."""
@@ -76,10 +92,24 @@ class Addresses:
             return None
         return self._choose([VoterEndpoint(at.name, at.host, at.port) for at in controller.end_points])
 
-    def _of_broker(self, node_id: int) -> VoterEndpoint | None:
-        broker = self._metadata.image.brokers.get(node_id)
-        found = broker.endpoint(self._inter_broker) if broker is not None else None
+    def of_broker(self, node_id: int) -> VoterEndpoint | None:
+        """The broker's inter-broker listener, if it has one.
+
+        Files of earlier releases name that listener on some nodes only. Another one with the same protocol serves then.
+        """
+        broker, own = self._metadata.image.brokers.get(node_id), self._inter_broker
+        if broker is None or own is None:
+            return None
+        if replicates_at_controller(broker):
+            found = broker.endpoint(own.earlier_name)
+        else:
+            alike = (endpoint for endpoint in broker.endpoints if endpoint.security_protocol == own.protocol)
+            found = broker.endpoint(own.name) or next(alike, None)
         return None if found is None else VoterEndpoint(found.name, found.host, found.port)
+
+    def is_of_earlier_release(self, node_id: int) -> bool:
+        broker = self._metadata.image.brokers.get(node_id)
+        return broker is not None and replicates_at_controller(broker)
 
     def learn(self, node_id: int, host: str, port: int) -> None:
         """Another node says where this one is."""

@@ -49,6 +49,8 @@ _NOTHING_YET: Final = -1
 _SILENCE_MS: Final = 5_000
 _NOT_UNDERSTOOD: Final = (errors.INVALID_VOTER_KEY, errors.INCONSISTENT_VOTER_SET)
 _DISAGREEMENTS: Final = {
+    errors.CLUSTER_AUTHORIZATION_FAILED: "{who} refuses the principal of this node: add that principal to super.users "
+    "on every node. The log of the refusing node has the line",
     errors.INCONSISTENT_CLUSTER_ID: "{who} belongs to another cluster: it does not take part in this quorum. "
     "Compare cluster.id in meta.properties and the addresses of the voters",
     errors.INCONSISTENT_VOTER_SET: "This node and {who} disagree about who votes: controller.quorum.voters "

@@ -137,7 +137,7 @@ class ClientQuotas:
 
     def of_fetch(self, request: Request[Any], now_ms: int) -> QuotaUsage | None:
         """Where the answer to a fetch is counted. Replicas are copied under limits of their own."""
-        if self.fetch is None or request.peer.is_node:
+        if self.fetch is None or request.from_node:
             return None
         return self.fetch.usage(request.peer, request.client_id, now_ms)
 
@@ -147,8 +147,9 @@ class ClientQuotas:
         Above its limit a client gets THROTTLING_QUOTA_EXCEEDED; one that does not know the error has to pause.
         """
         peer, table = request.peer, self.mutations
-        of_node = peer.is_node and not peer.is_forwarded
-        usage = None if table is None or of_node else table.usage(peer, request.client_id, controller.now_ms)
+        if table is None or request.from_node:
+            return controller
+        usage = table.usage(peer, request.client_id, controller.now_ms)
         if usage is None or getattr(request.body, "validate_only", False):
             return controller
         is_strict = request.version >= _REFUSED_FROM[request.api_key]

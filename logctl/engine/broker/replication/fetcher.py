@@ -166,7 +166,7 @@ class Fetcher:
         self._session_id = 0
         self._session_epoch = 0
         self._on_its_way: object | None = None
-        self._newcomers = self._hastened = False
+        self._newcomers = self._hastened = self._refusal_is_logged = False
         self._unflushed: dict[Replica, None] = {}
         self._cut: list[Replica] = []
         """Those that the present answer has cut."""
@@ -386,6 +386,9 @@ class Fetcher:
         if told.error_code == errors.OFFSET_OUT_OF_RANGE and told.log_start_offset > replica.log.end_offset:
             self._begin_anew(replica, told.log_start_offset, now_ms)
         elif told.error_code:
+            if told.error_code == errors.TOPIC_AUTHORIZATION_FAILED and not self._refusal_is_logged:
+                self._refusal_is_logged = True
+                self._node.say(f"Broker {self.leader_id} refuses this follower, whose principal needs CLUSTER_ACTION")
             self._pause_one(copied, now_ms)
         elif told.diverging_epoch.epoch >= 0 or told.diverging_epoch.end_offset >= 0:
             self._part(copied, told.diverging_epoch)

@@ -1,0 +1,71 @@
+"""A running cluster of the last release is upgraded one node at a time, while clients work."""
+
+import stat
+import subprocess
+from pathlib import Path
+
+import pytest
+from support.data_folder import data_folder
+from support.steady_load import steady_load
+
+from logctl.engine.authorizer_settings import STANDARD
+
+RELEASE = "fc9c3c0"
+pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("rolling upgrade")]
+
+
+@pytest.fixture(scope="module")
+def released(tmp_path_factory):
+    """The environment in which `python -m logctl` is the released version."""
+    checkout = tmp_path_factory.mktemp("released")
+    script = f'git archive {RELEASE} logctl | tar x -C "$0"'
+    subprocess.run(["sh", "-c", script, checkout], cwd=Path(__file__).parents[2], capture_output=True)
+    if not (checkout / "logctl").exists():
+        pytest.skip(f"this checkout lacks commit {RELEASE}")
+    return {"PYTHONPATH": str(checkout)}
+
+
+def upgrade(folder, node_ids, login=None):
+    """After each step every node leads a partition, and all others copy a record from it."""
+    count = len(node_ids)
+    for topic, min_isr in (("orders", 2), ("everywhere", count)):
+        shape = ("--partitions", count, "--replication-factor", count, "--config", f"min.insync.replicas={min_isr}")
+        folder.admin("topic", "create", topic, *shape)
+    with steady_load(folder.address, "orders", login):
+        for node_id in node_ids:
+            folder.manage("node", "stop", node_id)
+            folder.manage("node", "start", node_id, "--detach")
+            folder.wait_in_sync()
+            folder.admin("partition", "elect", "--preferred", "--all", "-y")
+            for partition in range(count):
+                folder.admin("record", "produce", "everywhere", "--partition", partition, stdin=b"x\n")
+
+
+def test_a_plain_cluster_with_a_broker_that_has_no_vote(tmp_path, released):
+    with data_folder(tmp_path / "plain") as folder:
+        folder.up("--nodes", 3, **released)
+        folder.manage("node", "join", "--detach", *folder.target, **released)
+        upgrade(folder, (2, 4, 1, 3))
+
+
+def test_a_secured_cluster(tmp_path, released):
+    with data_folder(tmp_path / "secured") as folder:
+        folder.up("--nodes", 3, "--secure", **released)
+        assert folder.admin("config", "get", "--broker", 1, "super.users").out.strip() == "User:admin;User:node"
+        named_node = folder.add_user("node", "secret")
+        upgrade(folder, (1, 2, 3), folder.add_user("shop", "secret", "--topic", "orders", "--group", "*"))
+        assert folder.topics_seen_by(named_node) == []
+        assert stat.S_IMODE(folder.path.stat().st_mode) == 0o700
+
+
+def test_nodes_with_acls_and_no_login_get_a_password_when_they_restart_together(tmp_path, released):
+    acls = ("-c", f"authorizer.class.name={STANDARD}", "-c", "allow.everyone.if.no.acl.found=true")
+    with data_folder(tmp_path / "acls") as folder:
+        folder.up("--nodes", 3, *acls, **released)
+        folder.admin("topic", "create", "orders", "--config", "min.insync.replicas=3")
+        assert "restart them together" in folder.manage("node", "restart", "--rolling", "-y", *folder.target, code=5)
+        folder.admin("acl", "grant", "--principal", "User:*", "--operation", "describe", "--cluster", "-y")
+        folder.manage("down")
+        folder.up()
+        folder.wait_in_sync()
+        folder.admin("record", "produce", "orders", stdin=b"x\n")
