@@ -19,6 +19,7 @@ from support.planted import Plant
 from support.planted_in_clusters import HARD, QUORUM
 from support.planted_in_replicas import HARD as HARD_REPLICATION
 from support.planted_in_replicas import REPLICATION
+from support.planted_in_storage import HARD as HARD_STORAGE
 from support.planted_in_storage import STORAGE
 
 from logctl.engine.log.disk import DiskFault
@@ -27,10 +28,11 @@ from logctl.engine.simulation.storage import StorageSimulation
 from logctl.wire.errors import WireError
 
 OF_THE_QUORUM = (*QUORUM, *HARD)
+OF_STORAGE = (*STORAGE, *HARD_STORAGE)
 ALL: dict[str, Plant] = {
     **{f"{plant.__name__} (quorum)": plant for plant in OF_THE_QUORUM},
     **{plant.__name__: plant for plant in (*REPLICATION, *HARD_REPLICATION)},
-    **{f"{plant.__name__} (storage)": plant for plant in STORAGE},
+    **{f"{plant.__name__} (storage)": plant for plant in OF_STORAGE},
 }
 
 
@@ -41,7 +43,7 @@ def look_for(name: str, minutes: float, seconds: float, first: int) -> str:
         ALL[name](patch)
         while time.process_time() - begun_s < seconds:
             try:
-                (StorageSimulation if ALL[name] in STORAGE else SimulatedCluster)(seed).run(minutes)
+                (StorageSimulation if ALL[name] in OF_STORAGE else SimulatedCluster)(seed).run(minutes)
             except (AssertionError, DiskFault, WireError) as broken:
                 return f"| {name} | {seed} | {time.process_time() - begun_s:.1f} s | {str(broken)[:160]} |"
             except Exception as problem:

@@ -73,7 +73,9 @@ STORAGE: dict[Plant, tuple[int, str]] = {
     trusts_the_max_timestamp_of_a_producer: (0, "early"),
     finishes_a_round_of_a_log_that_moves: (0, "clean"),
     removes_the_last_segment_file: (0, "offsets"),
-    surveys_only_triggered_logs: (0, "due"),
     keeps_the_trigger_of_a_removed_replica: (0, "fault"),
 }
 """Each with the seed from which on it is looked for on one node, and the invariant that it violates."""
+
+HARD: tuple[Plant, ...] = (surveys_only_triggered_logs,)
+"""Found after dozens of seeds, so only `tests/bench/planted.py` looks for these."""

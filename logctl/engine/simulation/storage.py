@@ -60,6 +60,9 @@ class StorageSimulation(SimulatedCluster):
             "replica.fetch.wait.max.ms": "500",
         }
         super().__init__(seed, nodes, settings)
+        self._crash_after = _CRASH_AFTER
+        if choose((True, False, False, False)):  # a restart also ends moves and triggers, so some seeds have few
+            self._crash_after, self.events = {}, {**_EVENTS, "quiet": 200}
         self.down_s = (0.01, 0.2 if nodes == 1 else 2.0)
         self._cleaner_invariant = CleanerInvariant()
         self.loop.call_soon(self._check_cleaners)
@@ -87,7 +90,7 @@ class StorageSimulation(SimulatedCluster):
         super().node_ticked(machine)
 
     def node_logged(self, machine: Machine, kind: str) -> None:
-        if self.random.random() < _CRASH_AFTER.get(kind, 0):
+        if self.random.random() < self._crash_after.get(kind, 0):
             machine.later(self.random.choice((0.0, 0.02, 0.4)), partial(self._crash, machine))
 
     def _crash(self, machine: Machine) -> None:

@@ -114,7 +114,7 @@ class StorageLedger(ClientLedger):
 
 
 class CleanerInvariant:
-    """Notices a cleaner that ends no round although a log is due."""
+    """Notices a cleaner that rests while a log is due, by its dirty ratio or by max.compaction.lag.ms."""
 
     def __init__(self) -> None:
         self._waiting: dict[int, tuple[object, float]] = {}
@@ -127,7 +127,7 @@ class CleanerInvariant:
         due = next((replica for replica in broker.replicas if _is_due(broker, replica, machine.now_ms())), None)
         if due is None or broker.cleaner.task is not None:
             return
-        state = due.log, list(broker.cleaner.last.values())
+        state = due.log.segments[-1], broker.cleaner.last.get(due)
         since_s = before[1] if before is not None and before[0] == state else now_s
         self._waiting[machine.node_id] = state, since_s
         ensure(now_s - since_s < _CLEANER_IDLE_S, f"due: {due.log.name} is due, and {machine.name} cleans nothing")
@@ -137,7 +137,11 @@ def _is_due(broker: Any, replica: Replica, now_ms: int) -> bool:
     if not replica.awake or replica in broker.cleaner.failures or broker.replicas.moves.of(replica) is not None:
         return False
     found = broker.cleaner.measure(replica, now_ms)
-    return found is not None and bool(found.is_due(replica.log.config.min_cleanable_dirty_ratio))
+    if found is None:
+        return False
+    active, config = replica.log.segments[-1], replica.log.config
+    must_roll = active.size > 0 and 0 <= active.earliest_timestamp() < now_ms - config.max_compaction_lag_ms
+    return must_roll or bool(found.is_due(config.min_cleanable_dirty_ratio))
 
 
 def _check_end(log: Log, end: int) -> None:
