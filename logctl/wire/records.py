@@ -265,10 +265,10 @@ def summarize_records(batch: Buffer, header: BatchHeader) -> RecordSummary:
 
     Raises InvalidRecord or DecompressionFailed.
     """
-    data = bytes(compression.decompress(header.compression, memoryview(batch)[HEADER_BYTES : header.length]))
+    data = compression.decompress(header.compression, memoryview(batch)[HEADER_BYTES : header.length])
     try:
-        keyless, stored_deltas, end = _skim(data, header.count)
-    except IndexError:
+        keyless, stored_deltas, end = _skim(b"".join((data, bytes(_RECORD_HEAD.size))), header.count)
+    except (IndexError, OverflowError, struct.error):
         raise InvalidRecord("The records end inside a record") from None
     if end != len(data):
         raise InvalidRecord(f"The {header.count} records announced do not fill the {len(data)} bytes of their batch")
@@ -281,52 +281,59 @@ def summarize_records(batch: Buffer, header: BatchHeader) -> RecordSummary:
 
 _LENGTH_BITS: Final = tuple(1 << 40 if byte & 1 else (byte & 0x7F) >> 1 for byte in range(256))
 """The share of a length's first byte in that length. A negative length leads beyond the end of any batch."""
+_RECORD_HEAD: Final = struct.Struct("9B")
 
 
 def _skim(data: bytes, count: int) -> tuple[list[int], set[int], int]:
-    """The indexes of keyless records, the timestamp deltas in zigzag form, and the end of the last record.
+    """The indexes of keyless records, the timestamp deltas in zigzag form, and the end of the last record. `data` is
+    padded for `_RECORD_HEAD`.
 
-    This loop runs for every record produced to a compacted topic, so short varints are decoded without a call.
+    This loop runs for every record produced to a compacted topic. It takes nine bytes at once, which hold the fields up
+    to the key length if no varint has more than two; `a` to `e` are the bytes not yet used, `room` those for the key.
     """
     keyless: list[int] = []
     deltas: set[int] = set()
-    length_bits, previous, end = _LENGTH_BITS, -1, 0
+    length_bits, head_at, previous, end = _LENGTH_BITS, _RECORD_HEAD.unpack_from, -1, 0
     for index in range(count):
-        byte = data[end]
-        if byte < 0x80:
-            at = end + 2
-            end += length_bits[byte] + 1
-        elif (second := data[end + 1]) < 0x80:
-            at = end + 3
-            end += length_bits[byte] + second * 64 + 2
+        low, high, third, delta, a, b, c, d, e = head_at(data, end)
+        if low < 0x80:
+            size = length_bits[low] + 1
+            room = size - 7
+            delta, a, b, c, d, e = third, delta, a, b, c, d
         else:
-            length, at = _varint(data, end)
-            at, end = at + 1, at + length
-        delta = data[at]
-        if delta < 0x80:
-            at += 1
-        elif (second := data[at + 1]) < 0x80:
-            delta += second * 128 - 128
-            at += 2
+            size = length_bits[low] + high * 64 + 2
+            room = size - 8 if high < 0x80 else -1
+        if delta >= 0x80:
+            delta += a * 128 - 128
+            room = room - 1 if a < 0x80 else -1
+            a, b, c, d = b, c, d, e
+        if a >= 0x80:  # the offset delta
+            room = room - 1 if b < 0x80 else -1
+            b, c = c, d
+        if b >= 0x80:  # the key length
+            room = room - 1 - c * 64 if c < 0x80 else -1
+        if length_bits[b] <= room:
+            end += size
+        elif b == 1 and room >= 0:
+            end += size
+            keyless.append(index)
         else:
-            delta, at = _varint(data, at)
-            delta = (delta << 1) ^ (delta >> 63)
+            delta, has_key, end = _skim_record(data, end)
+            keyless += [] if has_key else [index]
         if delta != previous:
             deltas.add(previous := delta)
-        if data[at] < 0x80:  # the offset delta
-            at += 1
-        elif data[at + 1] < 0x80:
-            at += 2
-        else:
-            at = _varint(data, at)[1]
-        byte = data[at]
-        if byte >= 0x80 or length_bits[byte] + 3 > end - at:
-            length, at = _varint(data, at)
-            if length < -1 or max(length, 0) + 2 > end - at:
-                raise InvalidRecord(f"The key of a record claims {length} bytes where {end - at} are left")
-            if length == -1:
-                keyless.append(index)
     return keyless, deltas, end
+
+
+def _skim_record(data: bytes, start: int) -> tuple[int, bool, int]:
+    """Of a record with varints of any size: its timestamp delta in zigzag form, whether it has a key, and its end."""
+    length, at = _varint(data, start)
+    end = at + length
+    delta, at = _varint(data, at + 1)
+    key_length, at = _varint(data, _varint(data, at)[1])
+    if key_length < -1 or max(key_length, 0) + 2 > end - at:
+        raise InvalidRecord(f"The key of a record claims {key_length} bytes where {end - at} are left")
+    return (delta << 1) ^ (delta >> 63), key_length >= 0, end
 
 
 RawRecord = tuple[int, int, bytes | None, bytes | None, Headers]
