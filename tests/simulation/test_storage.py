@@ -12,9 +12,17 @@ from logctl.engine.simulation.storage import StorageSimulation
 
 MINUTES = 0.3
 ATTEMPTS = 30
+SEEDS = [
+    *((1, seed) for seed in range(4)),
+    *((3, seed) for seed in range(2)),
+    pytest.param(1, 51, id="a stop on a full disk"),
+    pytest.param(1, 452, id="an empty segment whose name was never synced"),
+    pytest.param(1, 646, id="retention after a producer snapshot was lost"),
+    pytest.param(1, 733, id="a read that ends in a gap"),
+]
 
 
-@pytest.mark.parametrize(("nodes", "seed"), [(1, 0), (1, 1), (1, 2), (1, 3), (3, 0), (3, 1)])
+@pytest.mark.parametrize(("nodes", "seed"), SEEDS)
 def test_every_invariant_holds(nodes: int, seed: int) -> None:
     try:
         StorageSimulation(seed, nodes).run(MINUTES)

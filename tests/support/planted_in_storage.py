@@ -40,7 +40,7 @@ def removes_the_last_segment_file(patch: pytest.MonkeyPatch) -> None:
     genuine = Log._drop
 
     def keep_only_the_producers(self: Log, segment: object) -> None:
-        self._snapshots.sync_newest()
+        self._snapshots.sync_from(segment.base)
         self._disk.sync_dir(self.path)
 
     def drop(self: Log, count: int, reason: str, now_ms: int) -> str:

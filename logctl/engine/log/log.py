@@ -135,12 +135,22 @@ class Log(Appender):
             takes_back=takes_back,
         )
         log = cls(files, path, found, config, notes, topic, partition)
-        log._new_directory = found.new
+        # Recovery syncs no name for an empty segment, whose file may be as new as the crash.
+        log._new_directory = found.new or not (clean or is_synced or log._active.size)
         log._grown = not (clean or found.new) or bool(notes)
         if log_start_offset is not None and log_start_offset > log.end_offset:
             notes.append(f"{path} ends at {log.end_offset}, before its start offset {log_start_offset}: it begins anew")
             log.truncate_fully_at(log_start_offset, now_ms)
+        log._replace_lost_snapshot()
         return log
+
+    def _replace_lost_snapshot(self) -> None:
+        """A crash can cost the snapshot of a sealed segment, which must outlive that segment's batches."""
+        if len(self.producers) and max(self._snapshots.offsets, default=0) < self._active.base:
+            try:
+                self._save_producers(durable=True)
+            except DiskFault as fault:
+                self.notes.append(f"A lost producer snapshot is not replaced: {fault.message}")
 
     @property
     def leader_epoch(self) -> int:
@@ -498,7 +508,7 @@ class Log(Appender):
         """All segments before this one are about to go. Without a flushed batch, only the name of its file keeps the
         log's offsets from beginning at 0 after a crash; only a snapshot keeps the sequence numbers of producers."""
         if len(self.producers):
-            self._snapshots.sync_newest()
+            self._snapshots.sync_from(segment.base)
         if segment.base >= self.flushed_end or len(self.producers):
             segment.file()
             self._disk.sync_dir(self.path)
@@ -540,7 +550,7 @@ class Log(Appender):
             return False
         names = [cleaned.path(suffix) for suffix in SUFFIXES if self._disk.exists(cleaned.path(suffix) + CLEANED)]
         if len(self.producers):
-            self._snapshots.sync_newest()
+            self._snapshots.sync_from(self._history.bases[at + len(old)])
         try:
             for name in names:
                 self._disk.rename(name + CLEANED, name + SWAP)

@@ -111,10 +111,13 @@ class Snapshots:
             self.offsets.append(offset)
             self.offsets.sort()
 
-    def sync_newest(self) -> None:
-        """Make the content of the newest snapshot durable, but not its name. Raises DiskFault."""
-        if self.offsets and self._disk.exists(path := self.path(self.offsets[-1])):
-            self._disk.open(path).sync()
+    def sync_from(self, offset: int) -> None:
+        """Make the content of snapshots durable, but not their names: the newest, and the first from `offset` on,
+        because a crash may cut the log below the newest. Raises DiskFault."""
+        first = [known for known in self.offsets if known >= offset][:1]
+        for path in map(self.path, dict.fromkeys([*first, *self.offsets[-1:]])):
+            if self._disk.exists(path):
+                self._disk.open(path).sync()
 
     def remove(self, offsets: list[int]) -> None:
         for offset in offsets:

@@ -175,7 +175,7 @@ class LogSegments:
         if following is None or up_to_offset < following:
             end_segment, end = self.locate(up_to_offset)
             limit = end if end_segment is segment else limit
-        if position >= limit:
+        if position >= limit or segment.base >= up_to_offset:  # compaction may have removed all below that offset
             return Slice(None, 0, 0, offset)
         file = segment.file()
         if limit - position > max_bytes:

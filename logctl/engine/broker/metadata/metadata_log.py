@@ -276,7 +276,10 @@ class MetadataLog:
         if self.has_failed:
             return
         self.raft.resign(self.clock())
-        self._carry_out()
+        try:
+            self._carry_out()
+        except DiskFault as fault:  # of the only voter, whose stop must go on
+            self._fall_silent(fault)
 
     # ---- copying ----
 
