@@ -3,6 +3,7 @@ description: |
   Give a user a new password without an interruption: beside the old one, until all clients have the new one.
 
   A user has a password for each mechanism. Clients go from one mechanism to the other together with the password.
+  No client may use the mechanism `new` yet: a password that the user has for it is replaced at once.
 parameters:
   user: {type: text, description: The user.}
   password:

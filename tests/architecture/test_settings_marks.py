@@ -10,6 +10,7 @@ from logctl.engine.controller import group_configs, topic_configs
 
 ENGINE = Path(catalogue.__file__).parent
 TABLES = {"catalogue.py", "dynamic_settings.py", "setting_rules.py", "topic_configs.py", "group_configs.py"}
+TABLES |= {"protections.py", "prefixes.py"}
 QUOTED = re.compile(r'"([a-z]+(?:\.[a-z0-9]+)*)"')
 NOT_A_NODE = ENGINE / "apache", ENGINE / "simulation"
 

@@ -33,7 +33,7 @@ def guarded(shell: PlaybookShell, tmp_path: Path) -> Iterator[tuple[PlaybookShel
     node.start()
     alone = PlaybookShell(shell.commands, node.address, shell.home)
     alone.env |= {"OLD": "open barley", "NEW": "open sesame"}
-    alone("user", "create", "ann", "--password", "env:OLD")
+    alone("user", "create", "ann", "--mechanism", "SCRAM-SHA-256", "--password", "env:OLD")
     alone("topic", "create", "orders")
     yield alone, f"127.0.0.1:{login_port}"
     node.stop()

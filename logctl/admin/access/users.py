@@ -20,6 +20,7 @@ from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.topics.topics import near_names
 from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.security.node_principal import NODE_USER
 from logctl.security.secret_sources import is_reference
 from logctl.security.secrets import Secret as Secret
 from logctl.wire import errors
@@ -190,7 +191,9 @@ class CreateUser(NamedTuple):
         sentence = f"create user {self.name} with a password ({_described(mechanisms, credential)})"
         step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), Risk.SAFE, (resource,), undo)
         warnings = _not_enabled(mechanisms, snapshot)
-        if f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
+        if self.name == NODE_USER:
+            warnings += (f"{NODE_USER} is the name of logctl's nodes, which refuse a SCRAM login with it",)
+        elif f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
             warnings += (f"User:{self.name} is in super.users: this user may do everything, whatever the ACLs say",)
         wants = Wants(looks=(resource,))
         return Plan(f"create user {self.name}", (change,), (step,), (), warnings, snapshot.cluster_id, wants)

@@ -253,7 +253,8 @@ def _tls(values: MergedProperties, ask: Ask) -> tuple[TlsSettings, list[str]]:
         check_certificate=check_certificate,
         versions=tuple(name.strip() for name in versions if name.strip()),
     )  # fmt: skip
-    return settings, _tls_warnings(settings)
+    unenforced = (name for name in ("ssl.cipher.suites", "ssl.crl.location") if values.text(name))
+    return settings, [*_tls_warnings(settings), *(f"logctl's commands do not enforce {name}" for name in unenforced)]
 
 
 def _checks(values: MergedProperties) -> tuple[bool, bool]:
