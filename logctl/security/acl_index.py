@@ -25,7 +25,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
-from logctl.security.addresses import includes
 from logctl.wire.access_control import (
     EVERY_NAME,
     EVERYONE,
@@ -35,6 +34,7 @@ from logctl.wire.access_control import (
     AclResource,
     PatternType,
 )
+from logctl.wire.addresses import includes
 
 IMPLIED_BY: Final[Mapping[int, frozenset[int]]] = {
     AclOperation.DESCRIBE: frozenset({AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER}),

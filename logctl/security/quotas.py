@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from logctl.security.addresses import java_spelling
+from logctl.wire.addresses import java_spelling
 
 QuotaEntity = tuple[tuple[str, str | None], ...]
 """(kind, name) pairs in the order of their kinds; the name is None for the default."""

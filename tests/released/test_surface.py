@@ -17,6 +17,8 @@ RELEASED: Final = json.loads((HERE / "surface.json").read_text(encoding="utf-8")
 
 ON_PURPOSE: Final = {
     "record offsets: --time: default": "max-timestamp as before; latest on a cluster that refuses max-timestamp",
+    "user create: --mechanism: default": "the enabled SCRAM mechanisms; SCRAM-SHA-256 as before where none is",
+    "user alter: --mechanism: default": "every mechanism that the user has, so that the old password stops working",
     "--log-format: default": "a folder remembers the format that its nodes were started with; text where it has none",
     "--pattern: default": "literal as before, but a name such as ord* is refused unless --pattern says what it means",
     "--resource-pattern-type: default": "another spelling of --pattern",

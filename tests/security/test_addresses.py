@@ -6,7 +6,7 @@ import pytest
 
 from logctl.engine.broker.quotas.client_quotas import QuotaTable
 from logctl.engine.broker.quotas.usage import QuotaUsage
-from logctl.security.addresses import includes
+from logctl.wire.addresses import includes
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from logctl.admin.access.acl_rules import (
 )
 from logctl.admin.access.acls import Grant, RevokeRules
 from logctl.errors import UsageError
-from logctl.security.addresses import java_spelling
+from logctl.wire.addresses import java_spelling
 
 Names = Sequence[str]
 

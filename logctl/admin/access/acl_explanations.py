@@ -27,8 +27,8 @@ from logctl.admin.access.acl_rules import (
 from logctl.errors import UsageError
 from logctl.security.acl import need_of
 from logctl.security.acl_index import AclIndex, AclQuestion
-from logctl.security.addresses import includes, java_spelling
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource
+from logctl.wire.addresses import includes, java_spelling
 
 _API_KEYS: Final = {("create", "topic"): 19, ("delete", "topic"): 20}
 """Requests for which a right on the cluster can stand in for the right on the resource."""

@@ -15,7 +15,7 @@ from logctl.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME as CLUSTER_NAME
 from logctl.security.acl import AclOperation as _Operation
 from logctl.security.acl import AclResource as _Resource
-from logctl.security.addresses import java_spelling, network_of
+from logctl.wire.addresses import java_spelling, network_of
 
 ANYONE: Final = "User:*"
 ANYWHERE: Final = "*"

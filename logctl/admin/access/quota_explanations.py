@@ -13,8 +13,8 @@ from logctl.admin.access.quotas import LIMITS, Quota, Subject
 from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.errors import LogctlError, UsageError
-from logctl.security.addresses import network_of
 from logctl.security.quotas import IP, Names, address, client, matches, normalized
+from logctl.wire.addresses import network_of
 
 
 class AppliedLimit(NamedTuple):

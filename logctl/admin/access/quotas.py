@@ -69,6 +69,10 @@ class Subject(NamedTuple):
     def resource(self) -> Resource:
         return Resource("quota", str(self))
 
+    def has(self, parts: Iterable[tuple[str, str | None]]) -> bool:
+        """Whether the subject has all these parts; an address counts in any spelling."""
+        return set(normalized(tuple(parts))) <= set(normalized(self.parts))
+
     def entity(self) -> list[dict[str, str | None]]:
         return [{"type": kind, "name": name} for kind, name in self.parts]
 

@@ -82,6 +82,13 @@ def read_playbook(text: str, source: str) -> Playbook:
     raise AssertionError("a playbook or its faults")
 
 
+def source_lines(path: str) -> list[str]:
+    """The lines of a playbook's file. Raises UsageError."""
+    from logctl.files.text import read_text
+
+    return read_text(path).splitlines()
+
+
 def read_file(path: Path) -> Playbook:
     """Raises UsageError for a file that cannot be read, and InvalidPlaybook."""
     from logctl.files.text import read_text

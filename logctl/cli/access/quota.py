@@ -146,12 +146,11 @@ def export_command(session: Session, form: DocumentForm = Format.YAML) -> None:
 def _found(session: Session, whose: Arguments) -> list[Quota]:
     from logctl.admin.access.quotas import list_quotas, parts_of
     from logctl.admin.topics.topics import or_near
-    from logctl.security.quotas import normalized
 
-    named = normalized(tuple(parts_of(**whose)))
+    named = parts_of(**whose)
     session.cluster.refresh(session.deadline)
     quotas = list_quotas(session.cluster, session.deadline)
-    found = [quota for quota in quotas if all(part in normalized(quota.subject.parts) for part in named)]
+    found = [quota for quota in quotas if quota.subject.has(named)]
     if quotas and not found:
         there = {name for quota in quotas for _, name in quota.subject.parts if name is not None}
         output.note(or_near("no quota matches", [name for _, name in named if name is not None], there))

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any, Final
 
 from logctl.engine.controller.decision import Controller, Decision
-from logctl.security.addresses import network_of
 from logctl.wire import errors
 from logctl.wire.access_control import (
     ANY,
@@ -17,6 +16,7 @@ from logctl.wire.access_control import (
     AclResource,
     PatternType,
 )
+from logctl.wire.addresses import network_of
 from logctl.wire.errors import WireError
 from logctl.wire.messages.create_acls import AclCreationResult, CreateAclsRequest, CreateAclsResponse
 from logctl.wire.messages.delete_acls import (

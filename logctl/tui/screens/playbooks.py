@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.playbooks.listings import PLAYBOOKS
-from logctl.files.text import read_text
 from logctl.tui.actions import ONE, Action, Dashboard
 from logctl.tui.collect import Item, PolledSource, ReadItems
 from logctl.tui.columns import TableColumn, all_listed
@@ -39,7 +38,9 @@ def _run(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 
 def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    dashboard.show(items[0]["name"], read_text(items[0]["path"]).splitlines())
+    from logctl.admin.playbooks.reader import source_lines
+
+    dashboard.show(items[0]["name"], source_lines(items[0]["path"]))
 
 
 class PlaybooksView(ResourceView):
