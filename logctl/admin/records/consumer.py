@@ -136,6 +136,7 @@ class Consumer:
         """Go on without a partition: some may come."""
         self.is_member = False
         """A group assigns the partitions, new ones too."""
+        self._topic_ids: dict[str, bytes] = {}
         self._first_places: set[Place] = set()
         self._metadata_age = Deadline(METADATA_MAX_AGE_S)
         self._cluster = cluster
@@ -323,7 +324,25 @@ class Consumer:
     def _landed(self) -> list[int]:
         return [node for node, flight in self._flying.items() if flight.call.done or flight.deadline.expired]
 
+    def _restart_recreated_topics(self) -> None:
+        """Offsets belong to a topic id. Raises OperationFailed where they were to be read up to an end."""
+        for topic in self.topics:
+            now = self._cluster.topic_ids.get(topic)
+            if now is None or self._topic_ids.setdefault(topic, now) == now:
+                continue
+            self._topic_ids[topic] = now
+            places = [place for place, cursor in self._cursors.items() if place[0] == topic and not cursor.finished]
+            if self.is_member or not places:
+                continue
+            if self._options.stop is not None:
+                raise OperationFailed(f"topic {topic} was deleted and created again while it was read", "read it again")
+            self.note(f"topic {topic} was deleted and created again: reading goes on at its beginning")
+            self.drop(places)
+            self.waits_for_partitions = True
+            self._find_new_partitions()
+
     def _dispatch(self) -> None:
+        self._restart_recreated_topics()
         open_still = [place for place, cursor in self._cursors.items() if not cursor.finished]
         grouped = self._cluster.by_leader(open_still)
         without = set(grouped.pop(-1, ()))
