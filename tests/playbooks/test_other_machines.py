@@ -109,6 +109,7 @@ def test_secrets_reach_commands_and_neither_the_terminal_nor_the_journal(reachin
   - run: [sh, -c, 'echo "$0,$1" | tee {home}/got', "${{storepass}}", "${{token.one.output}}"]
     hosts: one
     register: echoed
+  - {{run: [sh, -c, 'printf "$0" >{home}/got', "${{echoed.one.output}}"], hosts: one}}
   - {{run: [sh, -c, sleep 100, "${{storepass}}"], hosts: one, deadline: 200ms, on_failure: continue}}
   - {{run: [sh, -c, 'printf "$0" >{home}/later/got', "${{storepass}}"], hosts: one}}
 """

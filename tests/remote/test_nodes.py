@@ -290,6 +290,14 @@ def test_a_file_arrives_whole_and_can_be_read(server: SshServer, tmp_path: Path,
     assert [path.name for path in tmp_path.iterdir()] == [target.name]
 
 
+def test_an_upload_to_a_symbolic_link_replaces_its_target(nodes: RemoteNodes, tmp_path: Path) -> None:
+    target, link = tmp_path / "target", tmp_path / "link"
+    target.write_text("former")
+    link.symlink_to("target")
+    last(nodes.upload(None, b"new", str(link)))
+    assert (link.is_symlink(), target.read_text()) == (True, "new")
+
+
 def test_a_file_that_arrives_in_part_replaces_nothing(server: SshServer, nodes: RemoteNodes, tmp_path: Path) -> None:
     target = tmp_path / "file"
     target.write_text("former")

@@ -393,7 +393,7 @@ class PlaybookRun:
             return False
 
     def _remote(self, act: RemoteAct, key: str, variables: PlaybookVariables) -> Events:
-        hosts, arguments = variables.filled([act.hosts, act.arguments], self._now())
+        hosts, arguments = variables.filled([act.hosts, act.arguments], self._now(), for_command=True)
         work = work_of(act, hosts, arguments, variables.describe(act, self._now()))
         assert self._front.nodes is not None, "a front end that runs such steps gives access to nodes"
         self._front.nodes.check(work.hosts)
@@ -404,10 +404,11 @@ class PlaybookRun:
         for answer in self._front.nodes.answers(work):
             started |= answer.started
             is_hidden = act.hide_output and answer.started
-            output = Secret(answer.output) if is_hidden else mask(answer.output, variables.values)
+            masked = mask(answer.output, variables.values)
+            output = Secret(answer.output) if is_hidden or masked != answer.output else answer.output
             found[answer.host] = {"exit_code": answer.exit_code, "output": output}
-            if isinstance(output, str) and output.strip():
-                yield PlaybookTells(f"{answer.host}: {output.rstrip()}")
+            if not is_hidden and masked.strip():
+                yield PlaybookTells(f"{answer.host}: {masked.rstrip()}")
         self._note_started(key, started)
         failed = [f"{host}: exit code {one['exit_code']}" for host, one in found.items() if one["exit_code"]]
         if failed:

@@ -37,9 +37,11 @@ class PlaybookVariables:
         """What a value of a step reads that is not known yet."""
         return sorted(names_in(value) & self.unknown)
 
-    def filled(self, value: Any, session: Session) -> Any:
-        """The value with its expressions replaced. Raises OperationFailed."""
+    def filled(self, value: Any, session: Session, *, for_command: bool = False) -> Any:
+        """The value with its expressions replaced. Only a command may read secrets. Raises OperationFailed."""
         names = names_in(value)
+        if not for_command and (secret := sorted(name for name in names if any(secrets_in(self.values.get(name))))):
+            raise OperationFailed(f"{secret[0]} contains a secret", "use it only in conditions and in `run`")
         return evaluate(partial(filled, value), names, self._read(names, session))
 
     def describe(self, act: RemoteAct, session: Session) -> str:

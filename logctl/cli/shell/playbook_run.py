@@ -83,7 +83,9 @@ class PlaybookAccount:
                 self._pulse.stop()
                 events.close()
         except KeyboardInterrupt:
-            output.note(f"interrupted\nhint: {self._way_on()}" if self.run_id else "interrupted: nothing was changed")
+            output.note("interrupted" if self.run_id else "interrupted: nothing was changed")
+            if self.run_id:
+                output.note(f"hint: {self._way_on()}")
             raise
         except LogctlError as error:
             if self.run_id and not (self._is_rehearsal or self._turned_back):
