@@ -127,8 +127,8 @@ class TestRetention:
         (member,) = [join.answer.member_id for join in stage.stable(1, session_ms=1_800_000)]
         stage.commit({0: 1}, member=member, epoch=1)
         stage.commit({0: 1}, member=member, epoch=1, topic="old")
-        for _ in range(7 * 48):
-            stage.wait(1_800_000)
+        for _ in range(7 * 96):
+            stage.wait(900_000)
             stage.beat(member, 1)
         expire(stage)
         assert stage.committed() == {"t": {0: 1}}
