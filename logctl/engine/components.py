@@ -237,6 +237,7 @@ class NodeComponents:
             broker.ask_controller,
             self.cluster_id,
             auto_join=self.settings.flag(_AUTO_JOIN) if _AUTO_JOIN in self.settings.given else None,
+            is_broker=self.settings.is_broker,
             is_serving=lambda: broker.lifecycle.stage is Stage.SERVING,
             new_id=self._new_uuid,
             say=self._say,

@@ -112,6 +112,7 @@ def test_controllers_and_brokers_in_separate_processes(tmp_path):
             role, listener = ("controller", "CONTROLLER") if node_id > 10 else ("broker", "PLAINTEXT")
             settings = {"process.roles": role, "listeners": f"{listener}://127.0.0.1:{port}", "node.id": str(node_id)}
             settings |= {"controller.quorum.voters": voters, "controller.listener.names": "CONTROLLER"}
+            settings |= {"default.replication.factor": "2"} if role == "broker" else {}
             nodes[node_id] = stack.push(Node(tmp_path, port, settings, node_id))
             settings["log.dirs"] = str(nodes[node_id].log_dir)
             format_node([ConfigFileEntry(name, text, "test") for name, text in settings.items()], CLUSTER_ID)
@@ -123,6 +124,10 @@ def test_controllers_and_brokers_in_separate_processes(tmp_path):
             logctl("topic", "create", f"t{node_id}", *shape, *target)
             logctl("record", "produce", f"t{node_id}", *target, stdin=b"x\n")
             nodes[node_id].start()
+        logctl("record", "produce", "automatic", *target, stdin=b"x\n")
+        assert logctl("record", "consume", "automatic", "--group", "g", *target) == "x\n"
+        topics = ask(ports[1], MetadataRequest(topics=None), 12).topics
+        assert {len(topic.partitions[0].replica_nodes) for topic in topics} == {2}
         assert sorted(broker.node_id for broker in ask(ports[1], MetadataRequest(), 12).brokers) == [1, 2]
         assert not any("fault of the node" in node.diary for node in nodes.values())
 

@@ -53,7 +53,12 @@ def _note_internal(broker: Broker, name: str, refused: Any | None) -> None:
 def _topic(broker: Broker, name: str) -> CreatableTopic:
     prefix = _INTERNAL.get(name)
     if prefix is None:
-        return CreatableTopic(name=name, num_partitions=-1, replication_factor=-1)
+        # A separate controller has other settings; its defaults hold only where this broker has none.
+        partitions, replicas = (
+            broker.settings.integer(setting) if setting in broker.settings.given_texts() else -1
+            for setting in ("num.partitions", "default.replication.factor")
+        )
+        return CreatableTopic(name=name, num_partitions=partitions, replication_factor=replicas)
     return CreatableTopic(
         name=name,
         num_partitions=broker.settings.integer(f"{prefix}.num.partitions"),
@@ -70,5 +75,6 @@ def _replication_factor(broker: Broker, setting: str) -> int:
     factor = broker.settings.integer(setting)
     if setting in broker.settings.given_texts():
         return factor
-    members = {*broker.metadata.image.brokers, *broker.metadata.voters.voters.ids}
+    image = broker.metadata.image
+    members = {*image.brokers, *(one for one in broker.metadata.voters.voters.ids if one not in image.controllers)}
     return min(factor, len(members))

@@ -2,7 +2,7 @@
 
 - A voter sends UpdateRaftVoter with its addresses and features when the log has others, or, where voters are fixed,
   once in every epoch.
-- A controller without a vote registers as a controller, so that other nodes know its address.
+- A controller without a vote, or without a broker, registers as a controller, so that other nodes know it.
 - A controller whose id is a voter with another directory has lost that directory: once the broker is unfenced, it has
   that voter removed and asks to be added.
 - With controller.quorum.auto.join.enable=true every controller without a vote asks to be added, as with Apache Kafka.
@@ -45,6 +45,7 @@ class VoterRegistration:
         is_serving: Callable[[], bool],
         new_id: Callable[[], bytes],
         say: Callable[[str, str], None],
+        is_broker: bool = True,
     ) -> None:
         self._metadata = metadata
         self._addresses = addresses
@@ -54,6 +55,7 @@ class VoterRegistration:
         self._is_serving = is_serving
         self._incarnation_id = new_id()
         self._say = say
+        self._is_broker = is_broker
         self._in_flight = False
         self._due_ms = 0
         self._reported_epoch = -1
@@ -73,7 +75,7 @@ class VoterRegistration:
             return
         if metadata.raft.is_voter:
             self._replaces = False
-            request = self._update()
+            request = self._update() or (None if self._is_broker else self._register())
         else:
             request = self._register() or self._join()
         if request is not None:
