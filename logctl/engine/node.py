@@ -39,6 +39,7 @@ from logctl.engine.event_loop import asyncio
 from logctl.engine.first_users import first_users
 from logctl.engine.limits import limits_of
 from logctl.engine.listeners.peer_access import PeerAccess
+from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.log_dir_setup import LogDirSetup
 from logctl.engine.node_disk import NodeDisk
@@ -192,6 +193,7 @@ class NodeProcess:
         if parts.is_clustered:
             is_only_voter = parts.metadata.raft.is_alone
             self._access = PeerAccess(self.settings, parts.addresses, self._say, is_only_voter=is_only_voter)
+            self._access.check_upgrade(parts.metadata.stored_image)
         return Peers(
             self._loop,
             self._access.find if self._access else lambda node_id, lane: None,
@@ -207,6 +209,11 @@ class NodeProcess:
 
         reload = ListenerReload(self.settings, secured, self._say, lambda: not self._parts.broker.is_alone)
         self._parts.broker.check_listeners = reload.check
+        # Other nodes may trust only the stores that were set at run time, so these cannot wait for the quorum.
+        stored = self._parts.metadata.stored_image.broker_configs(self.settings.node_id)
+        self.settings.overlay({name: text for name, text in stored.items() if name.startswith(LISTENER_PREFIX)})
+        self.settings.unfit.clear()  # reported once they are known to be committed
+        reload.check_start()
 
         def look() -> None:
             if reload.look() and self._access is not None:

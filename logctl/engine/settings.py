@@ -326,7 +326,7 @@ class Settings:
                 pairs = ",".join(f"{one}:{protocols.get(one, 'PLAINTEXT')}" for one in dict.fromkeys(used))
                 raise UsageError(
                     f"{self.place('listeners')}: listener {name} has no security protocol, beside secured listeners",
-                    f"to keep it in plain text, add the line {_PROTOCOLS}={pairs}",
+                    f"to keep it in plain text, write the line {_PROTOCOLS}={pairs}",
                 )
             protocols.setdefault(name, "PLAINTEXT")
         return protocols

@@ -47,6 +47,8 @@ def test_no_record_is_lost_and_no_refused_client_gets_in(folder):
     folder.admin("topic", "create", "orders", "--partitions", 3)
     with steady_load(folder.address, "orders", shop):
         folder.manage("node", "join", "--detach", *folder.target)
+        unchecked = "listener.name.controller.ssl.keystore.location=/absent.pem"
+        assert "has no listener CONTROLLER" in folder.admin("config", "set", "--broker", 4, unchecked, "-y", code=1).err
         folder.admin("topic", "create", "wide", "--replica-assignment", "4:1:2,3:4:1")
         with steady_load(folder.address, "wide", shop):
             folder.admin("user", "alter", "ann", "--password", "env:P", "-y", P="new")
@@ -97,6 +99,23 @@ def test_a_new_certificate_is_checked_before_it_is_used(folder, tmp_path):
     stranger.issue("node").pem.replace(folder.path / "tls" / "node.pem")
     settles(lambda: "listener SASL_SSL: the new certificate is not valid for" in folder.log(1), True)
     assert certificate_of(folder, 1) == before
+
+
+def test_a_node_restarts_with_the_stores_that_were_set_while_it_ran(folder, tmp_path):
+    folder.up("--nodes", 2, "--secure")
+    new = tmp_path / "new"
+    run_command("tls", "init", "--dir", str(new), "--node", "node,localhost,127.0.0.1,::1")
+    (new / "both.pem").write_text((new / "ca.pem").read_text() + (folder.path / "tls" / "ca.pem").read_text())
+    for store, name in (("truststore", "both"), ("keystore", "node"), ("truststore", "ca")):
+        for node_id in (1, 2):
+            change = f"listener.name.controller.ssl.{store}.location={new / name}.pem"
+            assert "did you mean" not in folder.admin("config", "set", "--broker", node_id, change, "-y").err
+    folder.kill(2)
+    (new / "ca.pem").rename(new / "away")
+    assert "put the file back" in folder.manage("node", "start", 2, "--detach", code=2)
+    (new / "away").rename(new / "ca.pem")
+    assert "is ready" in folder.manage("node", "start", 2, "--detach")
+    assert "is no setting" not in folder.log(2)
 
 
 @pytest.mark.java

@@ -92,7 +92,7 @@ def test_a_name_given_twice_has_its_last_value(tmp_path):
 def test_a_file_that_relied_on_a_trusted_port_gets_the_line_to_add(lines, added):
     with pytest.raises(UsageError) as refused:
         settings(f"{VOTER} {TLS} {lines}")
-    assert f"add the line {added}" in refused.value.hint
+    assert f"the line {added}" in refused.value.hint
     settings(f"{VOTER} {TLS} {lines} {added}")
 
 

@@ -69,3 +69,11 @@ def test_nodes_with_acls_and_no_login_get_a_password_when_they_restart_together(
         folder.up()
         folder.wait_in_sync()
         folder.admin("record", "produce", "orders", stdin=b"x\n")
+
+
+def test_the_first_start_stops_where_followers_would_be_refused(tmp_path, released):
+    with data_folder(tmp_path / "secured") as folder:
+        folder.up("--nodes", 2, "--secure", "-c", "listener.name.internal.ssl.client.auth=none", **released)
+        folder.manage("node", "stop", 2)
+        refusal = folder.manage("node", "start", 2, "--detach", code=2)
+        assert "nodes connect to listener INTERNAL as User:ANONYMOUS" in refusal

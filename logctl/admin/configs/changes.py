@@ -8,6 +8,7 @@ operators can add entries at the same time; the preview nevertheless shows the e
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Any, Final, NamedTuple
@@ -226,13 +227,20 @@ class _Part:
                 hint = self._near(name) or "`logctl config list --all` shows those there are"
                 raise OperationFailed(f"{self.entity} {self.entity.has} no setting {name}", hint)
 
+    def _without_prefix(self, name: str) -> str:
+        """A broker lists a setting of one of its listeners only once it is set."""
+        found = re.fullmatch(r"listener\.name\.([^.]+)\.(?:(?:plain|scram-[^.]+|gssapi|oauthbearer)\.)?(.+)", name)
+        listeners = self.known.get("listeners")
+        names = re.findall(r"([\w-]+)://", (listeners.value or "").lower()) if listeners else []
+        return found[2] if found and found[1] in names else name
+
     def _doubts(self) -> list[str]:
         """Names that the cluster does not list: it may refuse them, or keep them without any effect."""
         lists = "lists" if self.entity.has == "has" else "list"
         return [
             "; ".join(filter(None, (f"{self.entity} {lists} no setting {name}", self._near(name))))
             for name, edit in self.edits.items()
-            if edit is not None and not self._is_listed(name)
+            if edit is not None and not self._is_listed(name) and not self._is_listed(self._without_prefix(name))
         ]
 
     @cached_property

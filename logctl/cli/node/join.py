@@ -20,6 +20,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
@@ -201,6 +202,9 @@ def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Sess
     entries = [ConfigFileEntry(name, text, _PLACE) for name, text in wanted.items()]
     Settings.of(entries)
     _write(config, wanted)
+    if session.approach.protocol != "PLAINTEXT":
+        with suppress(OSError):  # the directory exists, or formatting reports why it cannot be made
+            log_dir.mkdir(mode=0o700)
     return NodeStart(node_id, entries, log_dir, log_dir.with_name(f"{log_dir.name}.log"))
 
 
@@ -214,7 +218,9 @@ def _listeners(given: Sequence[str], voter: bool, controllers: str) -> dict[str,
 
     names = [parse_listener(text)[0] for text in given]
     of_broker = [name for name in names if name != controllers]
-    if not of_broker or (controllers in names) != voter:
+    if of_broker and controllers in names and not voter:
+        raise UsageError(f"only a voter has the listener {controllers}", "add --voter, or leave that listener out")
+    if not of_broker or (voter and controllers not in names):
         raise UsageError(
             f"a node that joins needs a listener for clients, and with --voter also the listener {controllers}",
             "--listener PLAINTEXT://HOST:9092" + (f" --listener {controllers}://HOST:19092" if voter else ""),

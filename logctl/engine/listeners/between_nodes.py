@@ -55,11 +55,13 @@ def check_cluster_member(settings: Settings) -> None:
 
 
 def check_super_user(settings: Settings, listener: ListenerAddress, principal: str) -> None:
-    """Raises UsageError if nodes with this principal could not elect a leader: ACLs are not loaded before that."""
+    """Raises UsageError unless the nodes' principal at this listener is a super user."""
     authorizer = settings.authorizer()
     if authorizer is None or principal in authorizer.super_users:
         return
-    hint = f"add the line super.users={';'.join([*sorted(authorizer.super_users), principal])}"
+    given = settings.of_authorizer.get("super.users")
+    action = f"replace {given.place} by" if given else "add"
+    hint = f"{action} the line super.users={';'.join([*sorted(authorizer.super_users), principal])}"
     if principal == ANONYMOUS:
         hint += (
             ", which allows everything to every client without a login, on all listeners; "

@@ -38,6 +38,7 @@ class ListenerReload:
         has_peers: Callable[[], bool],
     ) -> None:
         self._has_peers = has_peers
+        self._between_nodes = settings.inter_broker_name, settings.towards_controllers[0].name
         self._settings = settings
         self._listeners = listeners
         self._say = say
@@ -48,7 +49,7 @@ class ListenerReload:
         self._faults: set[str] = set()
 
     def look(self) -> bool:
-        """Make anew what has changed. True when there was a change, and no listener has refused its present files."""
+        """Make anew what has changed. True after a change, unless a listener between nodes refuses its files."""
         changed = False
         for name, before in list(self._listeners.items()):
             source = _source(self._settings, before)
@@ -65,11 +66,28 @@ class ListenerReload:
                 self._refusing.discard(name)
                 self._say("settings", f"Listener {name} has loaded its certificates and settings anew")
         self._refresh_mechanisms()
-        return changed and not self._refusing
+        return changed and self._refusing.isdisjoint(self._between_nodes)
+
+    def check_start(self) -> None:
+        """Raises UsageError where stored settings restrict a listener's clients, and cannot be loaded."""
+        for before in self._listeners.values():
+            own = ListenerSettings(self._settings, before.address)
+            of_file = own.of_file("")
+            if own.has_tls and (own.client_auth, own.tls().trust) != (of_file.client_auth, of_file.tls().trust):
+                try:
+                    SecuredListener(self._settings, before.address, before)
+                except UsageError as error:
+                    hint = "`config set` has stored this setting in the cluster: put the file back, then start the node"
+                    raise UsageError(error.message, hint) from None
 
     def check(self, dynamic: Mapping[str, str]) -> None:
         """Raises UsageError where a listener could not take these dynamic settings."""
         settings = self._settings.with_dynamic(dynamic)
+        for outgoing in () if settings.is_controller else settings.towards_controllers:
+            wanted, now = (ListenerSettings(one, outgoing) for one in (settings, self._settings))
+            if wanted.tls() not in (now.tls(), now.of_file("").tls()):
+                hint = "Replace the files of its stores, or change its settings file"
+                raise UsageError(f"this broker has no listener {outgoing.name} to check new stores with", hint)
         for before in self._listeners.values():
             if _source(settings, before) != _source(self._settings, before):
                 listener_settings.check(settings, before.address, "with this change")
@@ -86,7 +104,7 @@ class ListenerReload:
             certificate_change.check_certificates(own, before, after)
             if keeps_subject:
                 certificate_change.check_subject(own, before, after)
-            if self._has_peers() and own.name in (settings.inter_broker_name, settings.towards_controllers[0].name):
+            if self._has_peers() and own.name in self._between_nodes:
                 certificate_change.check_between_nodes(own, before, after)
         return after
 

@@ -79,7 +79,8 @@ def called(resource: Resource) -> str:
 
 def _about(kind: int, name: str, settings: Mapping[str, BrokerSettingDescription]) -> About:
     if kind == ResourceType.BROKER:
-        setting = settings.get(name)
+        bases = [name.split(".", parts)[-1] for parts in (3, 4)] if name.startswith("listener.name.") else []
+        setting = next((settings[known] for known in (name, *bases) if known in settings), None)
         if setting is None:
             return About(known=False, secret=True, acted_on=False)
         return About(known=True, secret=setting.sensitive, acted_on=setting.acted_on)

@@ -131,6 +131,8 @@ class MetadataLog:
         self.incomprehensible = ""
         """What in the log is for a newer version, as sentences."""
         self.outbox: list[Envelope] = []
+        self.stored_image = stored.image
+        """The image of the whole log at the start, committed or not."""
         self.notes = stored.notes
         """Sentences for the node's log. The owner may read and clear them."""
         from_snapshot = stored.snapshot.end_offset if stored.snapshot else 0
