@@ -1,4 +1,4 @@
-"""Lets a change clean up when its process is told to end."""
+"""Lets a change clean up when its process receives a termination signal."""
 
 from __future__ import annotations
 
