@@ -14,7 +14,7 @@ number of nodes run side by side. It ends with `stop`, at the end of the `with` 
 with the interpreter; a child process also ends when this process is killed.
 
 Settings have Apache Kafka's names. Some defaults differ from Apache's, because tests would have to wait for them: see
-`logctl.engine.ephemeral.SETTINGS`.
+`logctl.engine.process.ephemeral.SETTINGS`.
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ from typing import TYPE_CHECKING, Final, Protocol
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.cluster.deadline import Deadline
-    from logctl.admin.cluster.routing import Cluster
-    from logctl.engine.config_file import ConfigFileEntry
-    from logctl.engine.ephemeral import Scratch
-    from logctl.engine.lifecycle import Detached
+    from logctl.client.deadline import Deadline
+    from logctl.client.routing import Cluster
+    from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.engine.config.settings import Settings
     from logctl.engine.node import NodeProcess as Engine
-    from logctl.engine.settings import Settings
+    from logctl.engine.process.ephemeral import Scratch
+    from logctl.engine.process.lifecycle import Detached
 
 MODES: Final = ("process", "thread")
 TIMEOUT_S: Final = 30.0
@@ -162,9 +162,9 @@ class Node:
 
     @contextmanager
     def _cluster(self) -> Iterator[tuple[Cluster, Deadline]]:
-        from logctl.admin.cluster.client import Client, parse_addresses
-        from logctl.admin.cluster.deadline import Deadline
-        from logctl.admin.cluster.routing import Cluster
+        from logctl.client.connections import Client, parse_addresses
+        from logctl.client.deadline import Deadline
+        from logctl.client.routing import Cluster
 
         try:
             with Client(parse_addresses(self.bootstrap_servers), "logctl-embedded") as client:
@@ -199,7 +199,7 @@ def _reset_settings(cluster: Cluster, deadline: Deadline) -> None:
 
 
 def _check(subject: str, code: int, message: str | None) -> None:
-    from logctl.admin.cluster.routing import refusal
+    from logctl.client.routing import refusal
 
     if code:
         raise refusal(subject, code, message)
@@ -240,9 +240,9 @@ def _end_of(owner: int, runner: _Runner) -> None:
 
 
 def _prepared(port: int, settings: Mapping[str, str]) -> tuple[Scratch, list[ConfigFileEntry]]:
-    from logctl.engine import ephemeral
-    from logctl.engine.config_file import ConfigFileEntry
-    from logctl.engine.settings import Settings
+    from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.engine.config.settings import Settings
+    from logctl.engine.process import ephemeral
 
     given = [ConfigFileEntry(name, value, f"settings[{name!r}]") for name, value in settings.items()]
     Settings.of(given)
@@ -271,8 +271,8 @@ class _Process:
         return _read(self._scratch)
 
     def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]:
-        from logctl.engine.lifecycle import start_detached
-        from logctl.local import describe
+        from logctl.engine.process.lifecycle import start_detached
+        from logctl.local.local_nodes import describe
 
         self._scratch, entries = _prepared(port, settings)
         end, self._leash = os.pipe()
@@ -316,7 +316,7 @@ class _Thread:
     def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]:
         import ssl  # noqa: F401 - before the engine, which would load asyncio without it in this process
 
-        from logctl.engine.settings import Settings
+        from logctl.engine.config.settings import Settings
 
         self._scratch, entries = _prepared(port, settings)
         checked = Settings.of(entries)
@@ -330,7 +330,7 @@ class _Thread:
 
     def _run(self, settings: Settings) -> None:
         from logctl.engine.node import NodeProcess as Engine
-        from logctl.engine.node_log import NodeLog
+        from logctl.engine.process.node_log import NodeLog
 
         assert self._scratch is not None
         with open(self._scratch.diary, "a", encoding="utf-8") as out:

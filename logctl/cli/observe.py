@@ -17,7 +17,7 @@ from logctl.cli.shell.prompts import ask_unseen
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.tui.observe import ClusterObserver
+    from logctl.tui.recordings.observe import ClusterObserver
 
 _TOLD_EVERY_S: Final = 60.0
 _TURN_S: Final = 0.5
@@ -54,8 +54,8 @@ def observe_command(
     every_s = parse_duration_s(every)
     length_s = None if length is None else parse_duration_s(length)
     from logctl.admin.contexts.target import ClusterTarget, approach
-    from logctl.tui.cluster import ShownCluster
-    from logctl.tui.observe import ClusterObserver
+    from logctl.tui.data.cluster import ShownCluster
+    from logctl.tui.recordings.observe import ClusterObserver
 
     target = ClusterTarget(bootstrap, context, command_config)
     cluster = ShownCluster(target, approach(target, ask_unseen), read_only=True)

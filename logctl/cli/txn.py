@@ -30,8 +30,8 @@ from logctl.cli.shell.registered import add_changes, command_of
 from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.cluster.positions import Place
     from logctl.admin.contexts.session import Session
+    from logctl.client.positions import Place
 
 Topics = Annotated[
     list[str] | None, typer.Argument(metavar="[TOPIC]...", help="Names or shell patterns; all by default.")

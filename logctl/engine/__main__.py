@@ -16,12 +16,12 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.node_log import NodeLog
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.process.node_log import NodeLog
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.engine.ephemeral import Scratch
+    from logctl.engine.process.ephemeral import Scratch
 
 
 class Announcer:
@@ -51,7 +51,7 @@ class Announcer:
 def _scratch(argument: str | None) -> Scratch | None:
     if argument is None:
         return None
-    from logctl.engine.ephemeral import Scratch
+    from logctl.engine.process.ephemeral import Scratch
 
     return Scratch.inherited(argument)
 

@@ -12,7 +12,6 @@ from functools import partial
 from pathlib import PurePath
 from typing import Final
 
-from logctl.engine import dynamic_settings
 from logctl.engine.broker.broker import Broker
 from logctl.engine.broker.configs.change_log import news
 from logctl.engine.broker.fetch_sessions import FetchSessions
@@ -31,6 +30,8 @@ from logctl.engine.broker.partitions.pending_writes import Appends
 from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
 from logctl.engine.broker.partitions.replica_manager import ReplicaManager
 from logctl.engine.broker.replication.fetcher import FetchLimits
+from logctl.engine.config import dynamic_settings
+from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.controller.brokers import start_broker, stop_broker
 from logctl.engine.controller.decision import ControllerSettings, TokenSettings
 from logctl.engine.controller.delta import difference
@@ -40,10 +41,9 @@ from logctl.engine.listeners.between_nodes import check_cluster_member, inter_br
 from logctl.engine.listeners.settings import PROTOCOLS
 from logctl.engine.log.disk import Disk, DiskFault
 from logctl.engine.log.log import Log
-from logctl.engine.meta_properties import Identity
 from logctl.engine.quorum.raft import Timing
 from logctl.engine.quorum.voters import VoterEndpoint
-from logctl.engine.settings import ListenerAddress, Settings
+from logctl.engine.storage.meta_properties import Identity
 from logctl.errors import UsageError
 from logctl.wire.errors import WireError
 from logctl.wire.messages.broker_registration import BrokerRegistrationRequest, Feature

@@ -27,31 +27,31 @@ from random import randrange
 from threading import Event, Thread
 from typing import TYPE_CHECKING, Final
 
-from logctl import local
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
 from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.damaged_replicas import DamagedReplica, look_over_all
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
-from logctl.engine.cleaner_thread import CleanerThread
 from logctl.engine.components import NodeComponents
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.event_loop import asyncio
-from logctl.engine.first_users import first_users
-from logctl.engine.limits import limits_of
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.listeners.peer_access import PeerAccess
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.log.disk import DiskFault, RealDisk
-from logctl.engine.log_dir_setup import LogDirSetup
-from logctl.engine.node_disk import NodeDisk
-from logctl.engine.node_log import NodeLog
-from logctl.engine.peers import Peers
-from logctl.engine.poller import TickLoop
-from logctl.engine.port_owner import port_owner
+from logctl.engine.network.event_loop import asyncio
+from logctl.engine.network.limits import limits_of
+from logctl.engine.network.peers import Peers
+from logctl.engine.network.poller import TickLoop
+from logctl.engine.network.port_owner import port_owner
+from logctl.engine.network.server import Server, wall_ms
+from logctl.engine.process.node_log import NodeLog
 from logctl.engine.quorum.voters import VoterEndpoint
-from logctl.engine.server import Server, wall_ms
-from logctl.engine.settings import ListenerAddress, Settings
+from logctl.engine.storage.cleaner_thread import CleanerThread
+from logctl.engine.storage.first_users import first_users
+from logctl.engine.storage.log_dir_setup import LogDirSetup
+from logctl.engine.storage.node_disk import NodeDisk
 from logctl.errors import LogctlError, OperationFailed, UsageError
-from logctl.local import LocalNode
+from logctl.local import local_nodes
+from logctl.local.local_nodes import LocalNode
 from logctl.security.secrets import Secret
 from logctl.wire.primitives import uuid_text
 
@@ -328,7 +328,7 @@ class NodeProcess:
             started_ms=wall_ms(),
             diary=self._diary_path,
         )
-        local.publish(self._description)
+        local_nodes.publish(self._description)
 
     def serve(self) -> None:
         """Serve until the node is stopped, in order. Raises OperationFailed when it could not go on."""
@@ -379,7 +379,7 @@ class NodeProcess:
             if self._description is not None:
                 self._description = replace(self._description, state="stopping")
                 with suppress(OSError):  # on a full disk it stops all the same
-                    local.publish(self._description)
+                    local_nodes.publish(self._description)
             self._say("stop", f"Stopping in order ({reason})")
             self._stopping = self._loop.create_task(self._stop())
 
@@ -417,7 +417,7 @@ class NodeProcess:
     def let_go(self) -> None:
         """Release locks and threads, and remove the description of this node from the list of local nodes."""
         if self._description is not None:
-            local.withdraw(self._description)
+            local_nodes.withdraw(self._description)
         self._ends.set()
         if self._reader is not None:
             self._reader.join()

@@ -19,23 +19,23 @@ from textual.message import Message
 from textual.widgets import Static
 
 from logctl.errors import LogctlError, UsageError
-from logctl.tui.actions import NOTHING, Action
-from logctl.tui.bars import hints_text, top_text, where_text
-from logctl.tui.collect import Collector, Item, PolledSource, Reading
-from logctl.tui.commands import NameCompletion, completions, parsed
-from logctl.tui.global_actions import ACTIONS
-from logctl.tui.prompt import COMMAND, FILTER, Match, Prompt
-from logctl.tui.store import ReadingStore
-from logctl.tui.table import ItemTable
-from logctl.tui.typed_keys import KeyFollowed, TypedEvent, TypedKeys
+from logctl.tui.control.actions import NOTHING, Action
+from logctl.tui.control.commands import NameCompletion, completions, parsed
+from logctl.tui.control.global_actions import ACTIONS
+from logctl.tui.data.collect import Collector, Item, PolledSource, Reading
+from logctl.tui.data.store import ReadingStore
+from logctl.tui.terminal.typed_keys import KeyFollowed, TypedEvent, TypedKeys
 from logctl.tui.view import ResourceView, named, view_class
+from logctl.tui.widgets.bars import hints_text, top_text, where_text
+from logctl.tui.widgets.prompt import COMMAND, FILTER, Match, Prompt
+from logctl.tui.widgets.table import ItemTable
 
 if TYPE_CHECKING:
     from textual.driver import Driver
 
     from logctl.admin.changes.registry import RegisteredChange
-    from logctl.tui.cluster import ShownCluster
-    from logctl.tui.jobs import Job, MakeRun
+    from logctl.tui.control.jobs import Job, MakeRun
+    from logctl.tui.data.cluster import ShownCluster
 
 _SAID_S: Final = 6.0
 _THEME: Final = "ansi-dark"
@@ -408,13 +408,13 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     def show(self, title: str, lines: Sequence[str]) -> None:
         """Show a text on a page of its own."""
-        from logctl.tui.text_screen import TextScreen
+        from logctl.tui.dialogs.text_screen import TextScreen
 
         self.push_screen(TextScreen(title, lines))
 
     def change(self, change: RegisteredChange, arguments: Mapping[str, Any]) -> None:
         """Open the form of a change with these arguments filled in."""
-        from logctl.tui.change_screen import FormScreen
+        from logctl.tui.dialogs.change_screen import FormScreen
 
         self.push_screen(FormScreen(change, arguments))
 
@@ -426,7 +426,7 @@ class DashboardApp(App[None], inherit_bindings=False):
         edit: Callable[[], None] | None = None,
     ) -> Job:
         """Plan a change beside the screen, and show its progress. `edit`: opens its form again."""
-        from logctl.tui.jobs import Job
+        from logctl.tui.control.jobs import Job
 
         assert self.cluster is not None, "a replay makes no changes"
         job = Job(title, command, self.cluster, make, self._job_changed)
@@ -439,13 +439,13 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     def _list_jobs(self) -> None:
         """Put the jobs where views find them."""
-        from logctl.tui.jobs import jobs_reading
+        from logctl.tui.control.jobs import jobs_reading
 
         self.store.put(jobs_reading(self.jobs))
 
     def show_job(self, job: Job) -> None:
         """Show the preview or the progress of a change."""
-        from logctl.tui.change_screen import JobScreen
+        from logctl.tui.dialogs.change_screen import JobScreen
 
         self.push_screen(JobScreen(job))
 
@@ -499,6 +499,6 @@ class DashboardApp(App[None], inherit_bindings=False):
 
 def _always() -> list[PolledSource]:
     """What every view shows in its first line."""
-    from logctl.tui.sources import HEALTH
+    from logctl.tui.data.sources import HEALTH
 
     return [HEALTH]

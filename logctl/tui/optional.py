@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from logctl.errors import OperationFailed
-from logctl.tui.collect import PolledSource, ReadItems
+from logctl.tui.data.collect import PolledSource, ReadItems
 from logctl.tui.view import ResourceView
 
 if TYPE_CHECKING:
@@ -22,8 +22,8 @@ def optional_source(
     so."""
 
     def read_or_say(session: Session, visible: Sequence[str]) -> ReadItems:
-        from logctl.admin.cluster.capabilities import CAPABILITIES
-        from logctl.admin.cluster.link import NotOffered
+        from logctl.client.capabilities import CAPABILITIES
+        from logctl.client.link import NotOffered
 
         try:
             return ReadItems(read(session))

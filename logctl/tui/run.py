@@ -11,16 +11,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
 
 from logctl.admin.contexts.target import Approach, ClusterTarget
-from logctl.tui.cluster import ShownCluster
-from logctl.tui.collect import Collector, Reading
-from logctl.tui.first_frame import FirstFrame
-from logctl.tui.recorder import ReadingRecorder
-from logctl.tui.store import ReadingStore
+from logctl.tui.data.cluster import ShownCluster
+from logctl.tui.data.collect import Collector, Reading
+from logctl.tui.data.store import ReadingStore
+from logctl.tui.recordings.recorder import ReadingRecorder
+from logctl.tui.terminal.first_frame import FirstFrame
 from logctl.tui.view import view_class
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.tui.jobs import Job
+    from logctl.tui.control.jobs import Job
 
 _SWITCH_S: Final = 0.0005
 """So long a thread that reads may keep the interpreter from the screen; with Python's 5 ms keys are late."""
@@ -83,7 +83,7 @@ def _show(
         collector.watch(first.sources())
 
         from logctl.tui.app import DashboardApp
-        from logctl.tui.driver import SameScreenDriver
+        from logctl.tui.terminal.driver import SameScreenDriver
 
         def collector_of(deliver: Callable[[Reading], None]) -> Collector:
             relay.application = deliver
@@ -150,12 +150,12 @@ class _Relay:
 
 def replay(path: Path, view: str, argument: str) -> None:
     """Show a recording until the operator quits. Raises UsageError for a file that is none."""
-    from logctl.tui.player import RecordingPlayer
-    from logctl.tui.recording import load
+    from logctl.tui.recordings.player import RecordingPlayer
+    from logctl.tui.recordings.recording import load
 
     view_class(view)
     recording = load(path)
 
-    from logctl.tui.replay import ReplayApp
+    from logctl.tui.recordings.replay import ReplayApp
 
     ReplayApp(RecordingPlayer(recording), (view, argument)).run()

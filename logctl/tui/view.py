@@ -11,15 +11,15 @@ from importlib import import_module
 from typing import TYPE_CHECKING, ClassVar
 
 from logctl.errors import UsageError
-from logctl.tui.collect import Item, PolledSource
-from logctl.tui.columns import TableColumn
-from logctl.tui.store import ReadingStore
+from logctl.tui.data.collect import Item, PolledSource
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.views import VIEWS
+from logctl.tui.widgets.columns import TableColumn
 
 if TYPE_CHECKING:
     from textual.widget import Widget
 
-    from logctl.tui.actions import Action
+    from logctl.tui.control.actions import Action
 
 
 class ResourceView:

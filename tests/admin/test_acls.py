@@ -21,9 +21,9 @@ from logctl.admin.access.acl_rules import (
 from logctl.admin.access.acls import EVERY, Grant, Revoke, RevokeRules, list_rules, revoke
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.delete_acls import DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsResponse

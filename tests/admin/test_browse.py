@@ -6,12 +6,12 @@ import pytest
 from support.scripted import ScriptedCluster
 from support.scripted_logs import ScriptedLogs
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import BEGINNING, END, parse_position
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records.browse import CUT_BYTES, TopicScan, at_position, follow, newer, older, read_record
 from logctl.admin.records.search import parse_search
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.positions import BEGINNING, END, parse_position
+from logctl.client.routing import Cluster
 from logctl.errors import Cancelled, OperationFailed
 
 COUNT = 400

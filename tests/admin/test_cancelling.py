@@ -10,9 +10,9 @@ from threading import Timer
 import pytest
 from support.scripted import SILENCE, ScriptedBroker, ScriptedCluster
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, Unreachable
 from logctl.wire.messages.metadata import MetadataRequest
 

@@ -7,11 +7,11 @@ import re
 import pytest
 from support.scripted import ScriptedCluster
 
-from logctl.admin.cluster.capabilities import CAPABILITIES, compared, need, offers
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.capabilities import CAPABILITIES, compared, need, offers
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster
 from logctl.wire.api import BY_NAME
 
 

@@ -8,10 +8,6 @@ import pytest
 from support.scripted import SILENCE, ScriptedCluster
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import Address
-from logctl.admin.cluster.routing import Cluster, ClusterBroker, refusal
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
 from logctl.admin.nodes.checks import CHECKS, HealthFinding, Severity, find, judge, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress, _watched, look
@@ -19,6 +15,10 @@ from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.admin.topics.logdirs import LogDirReplica as HeldReplica
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.link import Address
+from logctl.client.routing import Cluster, ClusterBroker, refusal
 from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.describe_log_dirs import (

@@ -12,9 +12,9 @@ import pytest
 from support.ports import free_port
 from support.scripted import SILENCE, ScriptedCluster
 
-from logctl.admin.cluster.client import Client, Lost, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import NotOffered
+from logctl.client.connections import Client, Lost, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import API

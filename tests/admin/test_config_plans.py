@@ -12,14 +12,14 @@ from support.scripted import SILENCE, ScriptedCluster
 from logctl.admin.changes.executor import agrees, state_of
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.configs.changes import Append, ChangeSettings, Subtract, _altered, change_settings
 from logctl.admin.configs.configs import ALL_BROKERS, HIDDEN, Config, Entity, Layer, describe_each
 from logctl.admin.configs.diff import differences
 from logctl.admin.configs.setting_names import OF_BROKERS
 from logctl.admin.topics.changes import AddPartitions
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.security.secrets import Secret
 from logctl.wire.messages.describe_configs import (

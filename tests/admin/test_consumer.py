@@ -11,11 +11,11 @@ from crc32c import crc32c
 from support.scripted import SILENCE, ScriptedCluster
 from support.scripted_logs import ScriptedLogs
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import END, Position, PositionKind
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered, Notice
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.positions import END, Position, PositionKind
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.fetch import AbortedTransaction, FetchableTopicResponse, FetchResponse, PartitionData

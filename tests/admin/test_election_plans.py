@@ -9,9 +9,9 @@ import pytest
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
-from logctl.admin.cluster.client import parse_addresses
-from logctl.admin.cluster.routing import ClusterBroker
 from logctl.admin.topics.elections import Elect, ElectionType, read_places
+from logctl.client.connections import parse_addresses
+from logctl.client.routing import ClusterBroker
 from logctl.errors import OperationFailed, UsageError
 
 [WHERE] = parse_addresses("localhost:9092")

@@ -26,10 +26,10 @@ from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.state_check import Remaining
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes import checks
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import (
     DeadlineExceeded,
     Declined,

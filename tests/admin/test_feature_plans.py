@@ -10,9 +10,6 @@ from support.scripted import ScriptedCluster
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Resource, Snapshot
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.features import (
     LOWER,
     LOWER_EVEN_SO,
@@ -25,6 +22,9 @@ from logctl.admin.nodes.features import (
     observe_features,
     update_features,
 )
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.api_versions import (

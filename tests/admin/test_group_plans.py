@@ -8,10 +8,10 @@ import pytest
 
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.admin.cluster.positions import Place, Range
 from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOffsets, group_resource
 from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo, parse_iso_duration_ms, parse_scope
 from logctl.admin.groups.reset_files import read_positions, write_positions
+from logctl.client.positions import Place, Range
 from logctl.errors import AccessDenied, OperationFailed, UsageError
 
 HELD: dict[Place, Range] = {("t", 0): Range(10, 100), ("t", 1): Range(0, 50), ("u", 0): Range(0, 7)}

@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 from support.scripted import SILENCE, ScriptedCluster, topic_id
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.coordinators import Coordinators
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.groups.groups import GroupSelection, describe_groups, list_groups
 from logctl.admin.groups.lag import lag_of_groups
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.coordinators import Coordinators
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.consumer_group_describe import ConsumerGroupDescribeResponse

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 from support.scripted import ScriptedCluster
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.join import JoinInfo, ask_to_join, wait_until_in
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, Declined, OperationFailed
 from logctl.wire.messages.describe_quorum import (
     DescribeQuorumResponse,

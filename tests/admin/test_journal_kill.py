@@ -19,9 +19,9 @@ from support.node import running_node
 from support.ports import free_port
 
 from logctl.admin.changes.snapshot import Wants, observe
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 
 ENTRIES = 9
 BEFORE = {"old-1": {"retention.ms": "1000"}, "old-2": {}}

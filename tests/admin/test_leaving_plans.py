@@ -8,14 +8,10 @@ from typing import Any
 import pytest
 from support.scripted import ScriptedCluster
 
-from logctl import local_cluster
 from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.changes.state_check import remaining
 from logctl.admin.changes.undo import TakeBack
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster, ClusterBroker
 from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.held import held_by
@@ -25,7 +21,11 @@ from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder, forget_broker, set_aside
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, voter
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster, ClusterBroker
 from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.local import local_cluster
 from logctl.wire.messages.unregister_broker import UnregisterBrokerResponse
 
 [WHERE] = parse_addresses("far:9092")

@@ -23,11 +23,11 @@ from support.apache import new_apache_node
 from support.certificates import Authority, Identity
 from support.ports import free_port
 
-from logctl.admin.cluster.client import Client
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import Address
 from logctl.admin.contexts.properties import ClientProperties, assemble, from_file
 from logctl.cli.main import main
+from logctl.client.connections import Client
+from logctl.client.deadline import Deadline
+from logctl.client.link import Address
 from logctl.engine.apache import ApacheNode, run_tool
 from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire.messages.metadata import MetadataRequest

@@ -8,13 +8,13 @@ import pytest
 from admin.test_group_window import look, row
 from support.scripted import ScriptedCluster
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.groups import lag_monitor
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag_monitor import LagMonitor
 from logctl.admin.nodes.health_monitor import HealthMonitor
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import UsageError
 from logctl.wire.messages.list_partition_reassignments import (
     ListPartitionReassignmentsResponse,

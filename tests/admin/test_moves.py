@@ -10,13 +10,13 @@ from support.scripted import ScriptedBroker
 
 from logctl.admin.changes.executor import Progressed
 from logctl.admin.changes.snapshot import Resource
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.owned_throttles import ThrottleClaim, restore_throttles
 from logctl.admin.moves.reassignments import held, observe_moves, observe_replicas
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.admin.moves.wave_run import move
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.alter_partition_reassignments import (

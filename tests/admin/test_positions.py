@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from logctl.admin.cluster.positions import BEGINNING, END, Position, PositionKind, parse_position
+from logctl.client.positions import BEGINNING, END, Position, PositionKind, parse_position
 from logctl.errors import UsageError
 
 

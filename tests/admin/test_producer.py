@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 from support.scripted import SILENCE, ScriptedCluster
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records.producer import ProduceOptions, Producer
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.init_producer_id import InitProducerIdResponse

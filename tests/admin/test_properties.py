@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from logctl.admin.cluster.client import parse_addresses
-from logctl.admin.cluster.link import Address
 from logctl.admin.contexts.properties import ClientProperties, assemble, from_file, from_flags, parse_properties
 from logctl.admin.contexts.property_names import KNOWN_ELSEWHERE, USED
+from logctl.client.connections import parse_addresses
+from logctl.client.link import Address
 from logctl.engine.apache import java
 from logctl.errors import UsageError
 from logctl.files.properties import parse

@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 from support.scripted import SILENCE, ScriptedCluster
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.nodes import ClusterNode, list_nodes, observe_brokers
 from logctl.admin.nodes.quorum import Quorum, describe_quorum, quorum_from
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.describe_cluster import DescribeClusterBroker, DescribeClusterResponse

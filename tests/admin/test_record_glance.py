@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 from support.scripted import ScriptedCluster, topic_id
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records import sample as record_glance
 from logctl.admin.records.sample import SampledRecords, Span, glance
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, OperationFailed
 from logctl.wire import errors
 from logctl.wire.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData

@@ -9,13 +9,13 @@ from admin.test_consumer import ScriptedLogs, cluster, logs  # noqa: F401 - fixt
 from support.logs import expired_marker
 from support.scripted import topic_id
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records.aborted import batches_read
 from logctl.admin.records.batch_reader import Batches, BatchReader, PositionMoved
 from logctl.admin.records.consumer import ConsumeOptions
 from logctl.admin.records.verify import FINDINGS_KEPT, PartitionCheck
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.wire import errors
 from logctl.wire.checksum import crc32c
 from logctl.wire.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
-from logctl.admin.cluster.client import parse_addresses
-from logctl.admin.cluster.routing import ClusterBroker
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.reassign import Reassign
 from logctl.admin.moves.reassignments import MOVES
+from logctl.client.connections import parse_addresses
+from logctl.client.routing import ClusterBroker
 from logctl.errors import Declined, OperationFailed, UsageError
 
 [WHERE] = parse_addresses("far:9092")

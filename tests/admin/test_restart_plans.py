@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
-from logctl.admin.cluster.client import parse_addresses
-from logctl.admin.cluster.routing import ClusterBroker
 from logctl.admin.nodes.demote import DemoteNode
 from logctl.admin.nodes.fill import FillNode, shares
 from logctl.admin.nodes.restart import RestartNodes, blocked_by
+from logctl.client.connections import parse_addresses
+from logctl.client.routing import ClusterBroker
 from logctl.errors import Declined, OperationFailed
-from logctl.local import LocalNode
+from logctl.local.local_nodes import LocalNode
 
 [WHERE] = parse_addresses("far:9092")
 

@@ -11,10 +11,10 @@ from support.scripted import SILENCE, ScriptedCluster
 
 from logctl.admin.changes.executor import ItemDone, PlanBegun, StepStarted, Verified, execute
 from logctl.admin.changes.snapshot import observe
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import DESTINATION, Cluster, refusal
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import DESTINATION, Cluster, refusal
 from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, PartialFailure, StalePlan, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from support.scripted import SILENCE, ScriptedBroker
 
-from logctl.admin.cluster.client import Client
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import Address, NotOffered
+from logctl.client.connections import Client
+from logctl.client.deadline import Deadline
+from logctl.client.link import Address, NotOffered
 from logctl.errors import AccessDenied, LogctlError, Unreachable
 from logctl.security.channel import Access
 from logctl.security.sasl.client import Login

@@ -18,10 +18,10 @@ from support.certificates import Authority, Identity
 from support.ports import free_port
 from support.scripted import ScriptedBroker
 
-from logctl.admin.cluster.client import Client
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import Address
 from logctl.admin.contexts.properties import Given, assemble
+from logctl.client.connections import Client
+from logctl.client.deadline import Deadline
+from logctl.client.link import Address
 from logctl.engine.apache import java
 from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire.messages.metadata import (

@@ -12,16 +12,16 @@ from support.scripted import SILENCE, ScriptedCluster
 
 from logctl.admin.changes.executor import ItemDone, ItemFailed, Verified, execute
 from logctl.admin.changes.snapshot import Resource, observe
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import END
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.delete_records import Trim, trim, trim_before
 from logctl.admin.topics.elections import Elect, ElectionType, elect
 from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.topics.sizes import topic_sizes
 from logctl.admin.topics.topics import TopicSelection, describe_topics, pages
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.positions import END
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed, PartialFailure, Unreachable
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import CreatableTopicResult, CreateTopicsResponse

@@ -9,9 +9,6 @@ from support.scripted import ScriptedCluster
 
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.voters import (
     KRAFT_VERSION,
     QUORUM,
@@ -22,6 +19,9 @@ from logctl.admin.nodes.voters import (
     remove_voter,
     voter,
 )
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.add_raft_voter import AddRaftVoterResponse

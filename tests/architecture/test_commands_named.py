@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from logctl.admin.cluster.capabilities import CAPABILITIES
 from logctl.cli.completion import complete
+from logctl.client.capabilities import CAPABILITIES
 
 ROOT = Path(__file__).parents[2]
 FILES = sorted([*ROOT.glob("logctl/**/*.py"), ROOT / "README.md", *ROOT.glob("docs/**/*.md")])

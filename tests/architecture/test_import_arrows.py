@@ -11,10 +11,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2] / "logctl"
 
-SHARED = {
-    "logctl.errors", "logctl.files", "logctl.folders", "logctl.local", "logctl.local_cluster", "logctl.start_options",
-    "logctl.extras", "logctl.fsync", "logctl.node_identity", "logctl",
-}  # fmt: skip
+SHARED = {"logctl", "logctl.errors", "logctl.extras", "logctl.files", "logctl.folders", "logctl.fsync", "logctl.local"}
 
 # A room is the longest of these prefixes that a module's name starts with. Each lists the rooms it may import.
 ARROWS = {
@@ -23,10 +20,7 @@ ARROWS = {
     "logctl.fsync": set(),
     "logctl.extras": set(),
     "logctl.folders": {"logctl.errors"},
-    "logctl.local": {"logctl.errors", "logctl.folders"},
-    "logctl.start_options": {"logctl.errors", "logctl.local", "logctl.security"},
-    "logctl.node_identity": {"logctl.errors", "logctl.local", "logctl.security"},
-    "logctl.local_cluster": {"logctl.errors", "logctl.local", "logctl.start_options"},
+    "logctl.local": {"logctl.errors", "logctl.folders", "logctl.security"},
     "logctl.__main__": {"logctl", "logctl.cli"},
     "logctl.wire": {"logctl.errors"},
     "logctl.wire.records": {
@@ -66,28 +60,26 @@ ARROWS = {
     },
     "logctl.engine.simulation": {"logctl.engine", "logctl.wire", "logctl.errors"},
     "logctl.engine": {"logctl.wire", "logctl.security", *SHARED},
-    "logctl.admin": {"logctl.wire", "logctl.security", *SHARED},
-    "logctl.cli": {"logctl.admin", "logctl.tui", *SHARED},
-    "logctl.tui": {"logctl.admin", "logctl.errors"},
+    "logctl.client": {"logctl.admin", "logctl.wire", "logctl.security", *SHARED},
+    "logctl.admin": {"logctl.client", "logctl.wire", "logctl.security", *SHARED},
+    "logctl.cli": {"logctl.admin", "logctl.client", "logctl.tui", *SHARED},
+    "logctl.tui": {"logctl.admin", "logctl.client", "logctl.errors"},
     # A node in somebody's test suite: it starts the engine, and tidies up between tests as any administrator would.
-    "logctl.embedded": {"logctl.engine", "logctl.admin", "logctl.wire", "logctl.errors", "logctl.local"},
+    "logctl.embedded": {"logctl.engine", "logctl.admin", "logctl.client", "logctl.wire", *SHARED},
     "logctl.pytest_plugin": {"logctl.embedded", "logctl.errors"},
 }
 
 # Inside a room: the folders that the modules of each folder import from.
 FOLDERS = {
     "logctl.admin": {
-        "cluster": set(),
-        "contexts": {"cluster", "listings"},
-        "listings": {"records"},
-        "balance": {"cluster"},
-        "changes": {
+        "access": {"changes", "configs", "contexts", "listings", "nodes", "topics"},
+        "balance": set(),
+        "catalogue": {
             "access",
-            "cluster",
+            "changes",
             "configs",
             "contexts",
             "groups",
-            "listings",
             "moves",
             "nodes",
             "remote",
@@ -95,17 +87,19 @@ FOLDERS = {
             "topics",
             "transactions",
         },
-        "configs": {"changes", "cluster", "contexts", "listings", "topics"},
-        "topics": {"changes", "cluster", "configs", "contexts", "listings"},
-        "records": {"cluster", "topics"},
-        "groups": {"changes", "cluster", "contexts", "listings", "records", "topics", "transactions"},
-        "transactions": {"changes", "cluster", "listings", "topics"},
-        "access": {"changes", "cluster", "configs", "contexts", "listings", "nodes", "topics"},
-        "nodes": {"balance", "changes", "cluster", "configs", "contexts", "listings", "moves", "topics"},
-        "moves": {"balance", "changes", "cluster", "configs", "contexts", "listings", "topics"},
-        "remote": {"changes", "cluster", "contexts", "listings"},
-        "state": {"access", "changes", "cluster", "configs", "contexts", "topics"},
-        "playbooks": {"changes", "cluster", "configs", "contexts", "groups", "listings", "nodes", "remote", "topics"},
+        "changes": {"configs", "contexts", "listings", "nodes", "topics"},
+        "configs": {"changes", "contexts", "listings", "topics"},
+        "contexts": {"listings"},
+        "groups": {"changes", "contexts", "listings", "records", "topics", "transactions"},
+        "listings": {"records"},
+        "moves": {"balance", "changes", "configs", "contexts", "listings", "topics"},
+        "nodes": {"balance", "changes", "configs", "contexts", "listings", "moves", "topics"},
+        "playbooks": {"changes", "configs", "contexts", "groups", "listings", "nodes", "remote", "topics"},
+        "records": {"topics"},
+        "remote": {"changes", "contexts", "listings"},
+        "state": {"access", "changes", "configs", "contexts", "topics"},
+        "topics": {"changes", "configs", "contexts", "listings"},
+        "transactions": {"changes", "listings", "topics"},
     },
     "logctl.cli": {
         "shell": {"completion"},

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from logctl.engine import catalogue
+from logctl.engine.config import catalogue
 from logctl.engine.controller import group_configs, topic_configs
 
 ENGINE = Path(catalogue.__file__).parent

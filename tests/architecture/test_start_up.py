@@ -19,10 +19,10 @@ from support.scripted import ScriptedCluster
 HEAVY = {
     "textual", "paramiko", "asyncio", "yaml", "tabulate", "ssl", "cramjam", "cryptography", "scramp", "joserfc",
     "pydantic", "rich", "click", "typer", "jsonschema", "logging", "concurrent.futures", "multiprocessing",
-    "importlib.metadata", "hashlib", "numpy", "logctl.engine", "logctl.admin.cluster", "logctl.admin.configs.configs",
+    "importlib.metadata", "hashlib", "numpy", "logctl.engine", "logctl.client", "logctl.admin.configs.configs",
     "logctl.wire", "inspect",
 }  # fmt: skip
-TALKS = {"typer", "logctl.admin.cluster", "logctl.wire"}
+TALKS = {"typer", "logctl.client", "logctl.wire"}
 CHANGES = TALKS | {"hashlib", "logctl.admin.configs.configs"}
 
 
@@ -58,7 +58,7 @@ KINDS = (
     Kind("a read as CSV", ("topic", "list", "-b", "CLUSTER", "-o", "csv"), TALKS),
     Kind("a read as YAML", ("topic", "list", "-b", "CLUSTER", "-o", "yaml"), TALKS | {"yaml"}),
     Kind("a read of a context", ("topic", "list", "-C", "here", "-o", "name"), TALKS | {"yaml"}),
-    Kind("the contexts", ("context", "list", "-o", "name"), {"typer", "yaml", "logctl.admin.cluster"}),
+    Kind("the contexts", ("context", "list", "-o", "name"), {"typer", "yaml", "logctl.client"}),
     Kind("a change that is shown", ("topic", "delete", "orders", "-b", "CLUSTER", "--dry-run"), CHANGES),
     Kind("a recording", ("observe", "--record", "/dev/null/none", "-b", NOWHERE), TALKS | {"rich"}, code=2),
     Kind("help of playbooks", ("playbook", "--help"), {"typer"}),
@@ -66,7 +66,7 @@ KINDS = (
     Kind("the journal", ("audit", "list", "-o", "json"), CHANGES),
     Kind("a word completed", ("__complete", "topic", "cre"), set()),
     Kind("a name completed", ("__complete", "topic", "describe", "-b", "CLUSTER", ""), TALKS - {"typer"}),
-    Kind("a context completed", ("__complete", "topic", "list", "-C", ""), {"yaml", "logctl.admin.cluster"}),
+    Kind("a context completed", ("__complete", "topic", "list", "-C", ""), {"yaml", "logctl.client"}),
 )
 
 

@@ -189,11 +189,11 @@ def ask(bootstrap: str) -> None:
     """What the command does before it shows anything."""
     import gc
 
-    from logctl.admin.cluster.client import Client, parse_addresses
-    from logctl.admin.cluster.deadline import Deadline
-    from logctl.admin.cluster.routing import Cluster
     from logctl.admin.groups.groups import GroupSelection
     from logctl.admin.groups.lag import lag_of_groups
+    from logctl.client.connections import Client, parse_addresses
+    from logctl.client.deadline import Deadline
+    from logctl.client.routing import Cluster
 
     gc.disable()
     with Client(parse_addresses(bootstrap)) as client:

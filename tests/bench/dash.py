@@ -43,9 +43,9 @@ from bench.slow_line import SlowLine  # noqa: E402
 from support.node import running_node  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
-from logctl.admin.cluster.deadline import Deadline  # noqa: E402
 from logctl.admin.contexts.session import open_session  # noqa: E402
 from logctl.admin.contexts.target import ClusterTarget  # noqa: E402
+from logctl.client.deadline import Deadline  # noqa: E402
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest  # noqa: E402
 
 KEYS = 30
@@ -60,7 +60,7 @@ ESCAPES = re.compile(rb"\x1b(\[[0-9;?$>]*[a-zA-Z~]|\][^\x07\x1b]*(\x07|\x1b\\)|[
 SYNCHRONISED_OUTPUT = b"\x1b[?2026$p"
 EVERY_SECOND = """
 import sys
-from logctl.tui.collect import Collector
+from logctl.tui.data.collect import Collector
 usual = Collector.pause_s
 Collector.pause_s = lambda self, source, took_s, failures: (
     usual(self, source, took_s, failures) and max(0.0, 1 - took_s) if source.name == "partitions"

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from support.assembled import Assembled
 
-from logctl.engine.authorizer_settings import STANDARD
+from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.wire import errors
 from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
 from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest

@@ -22,7 +22,7 @@ from support.configs import (
     replace,
 )
 
-from logctl.engine.limits import limits_of
+from logctl.engine.network.limits import limits_of
 from logctl.wire import errors
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from logctl.wire.messages.list_config_resources import ListConfigResourcesRequest
@@ -144,7 +144,7 @@ def test_settings_hold_after_a_restart(node: Assembled) -> None:
 
 
 def test_a_value_that_was_stored_unchecked_is_passed_over(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("logctl.engine.dynamic_settings.check", lambda *_: None)
+    monkeypatch.setattr("logctl.engine.config.dynamic_settings.check", lambda *_: None)
     node = Assembled(tmp_path)
     create(node, "orders")
     put(node, BROKER, "", log_retention_ms="0", message_max_bytes="many")

@@ -10,9 +10,9 @@ import pytest
 from support.group_node import GroupNode
 from support.permission_cases import ANN, CASES, HOST, REFUSALS, PermissionCase, codes_in, request_of, right, situations
 
-from logctl.engine.authorizer_settings import STANDARD
 from logctl.engine.broker.dispatch import SERVED
 from logctl.engine.broker.request import Peer
+from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.security.acl import need_of
 from logctl.wire import errors
 from logctl.wire.access_control import AccessControlEntry

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from logctl.engine.buffers import SMALL_BYTES, Buffers, capacity
+from logctl.engine.network.buffers import SMALL_BYTES, Buffers, capacity
 
 KIB, MIB = 1 << 10, 1 << 20
 

@@ -19,7 +19,7 @@ from support.configs import (
     put,
 )
 
-from logctl.engine import catalogue
+from logctl.engine.config import catalogue
 from logctl.wire import errors
 
 OWN, THIS_BROKER, ALL_BROKERS, FILE, DEFAULT, OF_LOGGER, OF_METRICS, OF_GROUP = range(1, 9)

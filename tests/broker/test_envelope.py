@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 from support.assembled import Assembled
 
-from logctl.engine.authorizer_settings import STANDARD
 from logctl.engine.broker.metadata.envelopes import envelope_of, response_in
 from logctl.engine.broker.metadata.forwarding import Forwarding
 from logctl.engine.broker.request import Peer, Request
+from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.engine.quorum.raft import RaftNode
 from logctl.wire import errors
 from logctl.wire.errors import WireError

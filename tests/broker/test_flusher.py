@@ -9,11 +9,11 @@ from typing import Any
 
 import pytest
 
-from logctl.engine.flusher import Flushed, Flusher
 from logctl.engine.log.config import LogConfig
 from logctl.engine.log.disk import DiskFault, RealDisk, Volume
 from logctl.engine.log.flush import Flush
 from logctl.engine.log.log import CLIENT, Log
+from logctl.engine.storage.flusher import Flushed, Flusher
 from logctl.wire.records import NewRecord, build_batch
 
 

@@ -6,9 +6,9 @@ from types import SimpleNamespace
 from typing import Any
 
 from logctl.engine.broker.metadata.controller_tasks import ControllerTasks
+from logctl.engine.config.settings import Settings
 from logctl.engine.controller.decision import ControllerSettings
 from logctl.engine.controller.image import BrokerRegistration, Image
-from logctl.engine.settings import Settings
 
 SESSION_MS, HEARTBEAT_MS = 1_500, 200
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from logctl.engine.limits import ConnectionQuotas, Limits
+from logctl.engine.network.limits import ConnectionQuotas, Limits
 
 STRANGER, OTHER, OWN = "192.0.2.7", "2001:db8::7", "127.0.0.1"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from logctl.engine.broker.partitions.pending_writes import Lost
-from logctl.engine.held_responses import correct_lost
+from logctl.engine.network.held_responses import correct_lost
 
 
 class BuiltAnew:

@@ -9,7 +9,7 @@ import pytest
 from support.broker_room import batch
 from support.live_server import Client, LiveServer
 
-from logctl.engine.authorizer_settings import STANDARD
+from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.wire import errors
 from logctl.wire.access_control import AccessControlEntry, AclOperation, AclPermission, AclResource, PatternType
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData

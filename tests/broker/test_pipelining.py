@@ -11,8 +11,8 @@ from support.broker_room import NODE, batch
 from support.live_server import Client, LiveServer
 from support.waiting import wait_until
 
-from logctl.engine import connection as connection_room
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.network import connection as connection_room
 from logctl.wire import errors
 from logctl.wire.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData

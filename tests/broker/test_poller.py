@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from logctl.engine.poller import TickLoop
+from logctl.engine.network.poller import TickLoop
 
 
 def test_the_last_word_comes_after_all_that_was_ready_and_only_then() -> None:

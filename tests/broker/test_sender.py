@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
-from logctl.engine import sender
 from logctl.engine.broker.partitions.file_range import FileRange
 from logctl.engine.log.disk import File, RealDisk
+from logctl.engine.network import sender
 
 KIB, MIB = 1 << 10, 1 << 20
 

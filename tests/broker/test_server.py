@@ -12,8 +12,8 @@ from support.broker_room import batch, values
 from support.live_server import Client, LiveServer
 from support.waiting import wait_until
 
-from logctl.engine import flusher
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.storage import flusher
 from logctl.wire import errors
 from logctl.wire.messages.api_versions import ApiVersionsRequest
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
@@ -96,7 +96,7 @@ def test_requests_of_any_size_arrive_in_pieces_of_any_size(live: LiveServer, siz
 
 
 def test_many_unfinished_frames_share_a_small_budget_and_all_get_done(tmp_path: Path) -> None:
-    from logctl.engine.limits import Limits
+    from logctl.engine.network.limits import Limits
 
     with LiveServer(tmp_path, Limits(in_flight_max_bytes=600_000)) as live:
         live.create("orders")

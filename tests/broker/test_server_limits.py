@@ -10,8 +10,8 @@ from support.broker_room import batch
 from support.live_server import LiveServer
 from support.waiting import wait_until
 
-from logctl.engine.connection import Connection
-from logctl.engine.limits import Limits
+from logctl.engine.network.connection import Connection
+from logctl.engine.network.limits import Limits
 from logctl.wire import errors
 from logctl.wire.messages.api_versions import ApiVersionsRequest
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic

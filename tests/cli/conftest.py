@@ -20,7 +20,7 @@ import pytest
 from support.command_runner import run_command
 from support.engines import ENGINES, Node, started
 
-from logctl import local
+from logctl.local import local_nodes
 
 AT_ONCE = {"group.initial.rebalance.delay.ms": "0"}
 """A first member does not wait for others."""
@@ -66,7 +66,7 @@ def bootstrap(engine: str, nodes: Callable[[str], Node]) -> str:
 def folder(tmp_path: Path) -> Iterator[Path]:
     """A data folder for `logctl up`; nodes that still run there at the end are killed."""
     yield tmp_path / "data"
-    for node in local.nodes_in(tmp_path / "data"):
+    for node in local_nodes.nodes_in(tmp_path / "data"):
         if node.pid is not None:
             os.kill(node.pid, signal.SIGKILL)
 

@@ -12,14 +12,14 @@ from support.scripted import ScriptedCluster
 
 from logctl.admin.changes.executor import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
 from logctl.admin.changes.runner import ChangeRun
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.contexts.session import Session
 from logctl.cli.shell import progress as account
 from logctl.cli.shell.change import ChangeFlags, carry_out
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Account
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed, PartialFailure
 
 

@@ -15,7 +15,7 @@ import pytest
 from cli.conftest import CommandResult, command, environment, run
 from support.waiting import wait_until
 
-from logctl import local
+from logctl.local import local_nodes
 
 READY = re.compile(r"127\.0\.0\.1:[1-9]\d*\n")
 
@@ -26,7 +26,7 @@ def tmpdir(tmp_path: Path) -> Iterator[Path]:
     folder = tmp_path / "tmp"
     folder.mkdir()
     yield folder
-    for node in (node for data in folder.iterdir() if data.is_dir() for node in local.nodes_in(data)):
+    for node in (node for data in folder.iterdir() if data.is_dir() for node in local_nodes.nodes_in(data)):
         if node.pid is not None:
             os.kill(node.pid, signal.SIGKILL)
 
@@ -127,10 +127,10 @@ def test_what_a_killed_node_left_goes_when_the_next_one_starts(tmpdir: Path) -> 
 def test_a_node_in_the_background_that_was_killed_is_cleaned_up_after_too(tmpdir: Path) -> None:
     up(tmpdir, "--detach")
     [data] = tmpdir.iterdir()
-    [node] = local.nodes_in(data)
+    [node] = local_nodes.nodes_in(data)
     assert node.pid is not None
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: local.nodes_in(data)[0].state == "died", "the kernel to drop the lock")
+    wait_until(lambda: local_nodes.nodes_in(data)[0].state == "died", "the kernel to drop the lock")
     Foreground(tmpdir).end(signal.SIGTERM)
     assert list(tmpdir.iterdir()) == []
 

@@ -14,7 +14,7 @@ from support.node import Node, running_node
 from support.ports import free_port
 from support.waiting import wait_until
 
-from logctl import local
+from logctl.local import local_nodes
 
 CLUSTER = "4L6g3nShT-eMCtK--X86sw"
 
@@ -56,7 +56,7 @@ def test_a_service_manager_starts_and_stops_a_node(tmp_path: Path, name: str) ->
         command("node", "start", "--config", str(config)), stderr=subprocess.DEVNULL, env=environment(None)
     )
     try:
-        wait_until(lambda: local.describe(tmp_path / "data").state == "running", "the node to run")
+        wait_until(lambda: local_nodes.describe(tmp_path / "data").state == "running", "the node to run")
         [node] = status(tmp_path / "data")
         assert (node["node_id"], node["state"], node["pid"]) == (7, "running", process.pid)
         process.terminate()
@@ -142,7 +142,7 @@ def test_a_folder_is_prepared_for_a_given_cluster(tmp_path: Path) -> None:
     config = write_config(tmp_path)
     done = format_config(config, "--cluster-id", CLUSTER)
     assert (done.code, done.err) == (0, f"{tmp_path}/data is prepared for node 7 of cluster {CLUSTER}\n")
-    said = local.read_properties(tmp_path / "data" / "meta.properties")
+    said = local_nodes.read_properties(tmp_path / "data" / "meta.properties")
     assert (said["cluster.id"], said["node.id"], said["version"]) == (CLUSTER, "7", "1")
 
 
@@ -169,7 +169,7 @@ def test_a_folder_of_another_cluster_is_left_alone(tmp_path: Path) -> None:
 def test_a_data_folder_is_prepared_for_up(tmp_path: Path) -> None:
     assert run("node", "format", "--data", str(tmp_path), "--cluster-id", CLUSTER).code == 0
     with running_node(tmp_path) as node:
-        assert local.describe(node.log_dir).cluster_id == CLUSTER
+        assert local_nodes.describe(node.log_dir).cluster_id == CLUSTER
 
 
 def test_format_without_a_target_is_refused(tmp_path: Path) -> None:

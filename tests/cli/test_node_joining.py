@@ -13,11 +13,11 @@ from cli.conftest import CommandResult, environment, lines, run
 from support.command_runner import run_command
 from support.waiting import wait_until
 
-from logctl import local, local_cluster
+from logctl.local import local_cluster, local_nodes
 
 
 def ended(folder: Path) -> None:
-    for node in local.nodes_in(folder):
+    for node in local_nodes.nodes_in(folder):
         if node.pid is not None:
             os.kill(node.pid, signal.SIGKILL)
 
@@ -33,7 +33,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 
 def bootstrap(folder: Path) -> str:
-    return ",".join(local.addresses_in(folder))
+    return ",".join(local_nodes.addresses_in(folder))
 
 
 def logctl_in(folder: Path, *arguments: str, code: int = 0, stdin: bytes = b"") -> CommandResult:
@@ -85,7 +85,7 @@ def test_three_grow_to_four_and_shrink_back(folder: Path) -> None:
     rates = json.loads(logctl_in(folder, "config", "list", "--broker", "1", "-o", "json").out)["settings"]
     assert not [one for one in rates if "throttled" in one["name"]]
     assert {broker for row in replicas(folder, "orders") for broker in row} <= {1, 2, 3}
-    assert [node.state for node in local.nodes_in(folder)] == ["running"] * 3
+    assert [node.state for node in local_nodes.nodes_in(folder)] == ["running"] * 3
     assert (folder / "removed-node-4" / "meta.properties").exists(), "set aside, never deleted"
     read = logctl_in(folder, "record", "consume", "orders", "--from", "beginning", "--to", "end")
     assert sorted(map(int, read.out.split())) == list(range(100))
@@ -104,10 +104,10 @@ def test_a_node_that_joins_with_a_vote_can_replace_one_that_is_gone(folder: Path
     again = logctl_in(folder, "node", "join", "--voter", "--node-id", "4", "--detach", "--data", str(folder))
     assert "node 4 runs already" in again.err
     assert "has a vote already" in again.err
-    first = local.nodes_in(folder)[0]
+    first = local_nodes.nodes_in(folder)[0]
     assert first.pid is not None
     os.kill(first.pid, signal.SIGKILL)
-    wait_until(lambda: not local.nodes_in(folder)[0].is_running, "node 1 to be gone")
+    wait_until(lambda: not local_nodes.nodes_in(folder)[0].is_running, "node 1 to be gone")
     logctl_in(folder, "topic", "create", "while-one-is-gone", "--partitions", "1")
     logctl_in(folder, "up", "--detach", "--data", str(folder))
     wait_until(lambda: quorum(folder).get(1) in ("voter", "leader"), "node 1 to vote again")
@@ -119,11 +119,11 @@ def test_a_node_that_joins_with_a_vote_can_replace_one_that_is_gone(folder: Path
 def test_a_join_that_was_cut_short_is_gone_on_with(folder: Path) -> None:
     layout = local_cluster.load_layout(folder)
     assert layout is not None
-    from logctl.engine.local_settings import new_member
+    from logctl.engine.config.local_settings import new_member
 
     local_cluster.save_layout(folder, layout.with_member(new_member(layout)))  # as far as it came before it was killed
     logctl_in(folder, "node", "join", "--detach", "--data", str(folder))
-    assert [node.node_id for node in local.nodes_in(folder)] == [1, 2, 3, 4], "and no fifth"
+    assert [node.node_id for node in local_nodes.nodes_in(folder)] == [1, 2, 3, 4], "and no fifth"
     logctl_in(folder, "node", "decommission", "4", "--drain", "--data", str(folder), "-y")
 
 
@@ -149,7 +149,7 @@ def test_a_directory_of_its_own_gets_settings_that_it_can_be_started_with(
 ) -> None:
     joined = own("four")
     assert "node 4 is in the cluster and has caught up" in joined.err
-    config = local.read_properties(tmp_path / "four.properties")
+    config = local_nodes.read_properties(tmp_path / "four.properties")
     assert (config["node.id"], config["process.roles"]) == ("4", "broker")
     assert "node 4 runs already" in own("four").err
     assert f"{tmp_path}/four belongs to node 4, not to node 9" in own("four", "--node-id", "9", code=5).err

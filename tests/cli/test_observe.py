@@ -12,10 +12,10 @@ from support.dashboard import Dashboard
 from support.node import running_node
 from support.waiting import wait_until
 
-from logctl.tui.observe import main_sources
-from logctl.tui.player import RecordingPlayer
-from logctl.tui.recording import load
-from logctl.tui.replay import ReplayApp
+from logctl.tui.recordings.observe import main_sources
+from logctl.tui.recordings.player import RecordingPlayer
+from logctl.tui.recordings.recording import load
+from logctl.tui.recordings.replay import ReplayApp
 
 PROGRAM = """
 import sys

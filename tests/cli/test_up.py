@@ -18,7 +18,7 @@ from cli.conftest import CommandResult, command, environment, run
 from support.ports import free_port
 from support.waiting import wait_until
 
-from logctl import local
+from logctl.local import local_nodes
 from logctl.wire.frames import request_frame
 from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
 
@@ -28,7 +28,7 @@ def data(tmp_path: Path) -> Iterator[Path]:
     """A data folder; its nodes are stopped at the end."""
     folder = tmp_path / "data"
     yield folder
-    for node in local.nodes_in(folder):
+    for node in local_nodes.nodes_in(folder):
         if node.pid is not None:
             os.kill(node.pid, signal.SIGKILL)
 
@@ -51,7 +51,7 @@ class Foreground:
 
     def __init__(self, data: Path, port: int, *more: str, settings: dict[str, str] | None = None) -> None:
         self.log_path = data.parent / "diary"
-        self.log_dir = local.log_dir_of(data, 1)
+        self.log_dir = local_nodes.log_dir_of(data, 1)
         with open(self.log_path, "wb") as out:
             self.process = subprocess.Popen(
                 command("up", "--data", str(data), "--port", str(port), *more),
@@ -117,7 +117,7 @@ def test_commands_find_the_node_of_the_default_data_folder(data: Path, port: int
 def test_a_free_port_can_be_taken(data: Path) -> None:
     done = up(data, 0)
     assert done.code == 0, done.err
-    [node] = local.nodes_in(data)
+    [node] = local_nodes.nodes_in(data)
     assert node.addresses[0] in done.err
     assert not node.addresses[0].endswith(":0")
 
@@ -133,7 +133,7 @@ def test_a_node_in_the_foreground_logs_its_start_and_stop(data: Path, port: int)
     assert kinds[-2:] == ["stop", "stop"]
     assert f"Ready at 127.0.0.1:{port}" in node.log_text
     assert "Created orders with 3 partitions here" in node.log_text
-    assert local.nodes_in(data)[0].state == "stopped"
+    assert local_nodes.nodes_in(data)[0].state == "stopped"
 
 
 def test_the_log_can_be_written_as_json(data: Path, port: int) -> None:
@@ -151,10 +151,10 @@ def test_a_node_that_was_killed_comes_back_with_what_it_had(data: Path, port: in
     address = f"127.0.0.1:{port}"
     run("topic", "create", "orders", bootstrap=address)
     run("record", "produce", "orders", bootstrap=address, stdin=b"one\ntwo\n")
-    [node] = local.nodes_in(data)
+    [node] = local_nodes.nodes_in(data)
     assert node.pid is not None
     os.kill(node.pid, signal.SIGKILL)
-    wait_until(lambda: local.nodes_in(data)[0].state == "died", "the kernel to drop the lock")
+    wait_until(lambda: local_nodes.nodes_in(data)[0].state == "died", "the kernel to drop the lock")
     assert up(data, port).code == 0
     assert run("record", "consume", "orders", "-n", "2", bootstrap=address).out == "one\ntwo\n"
 
@@ -170,7 +170,7 @@ def test_a_second_signal_ends_a_stop_that_takes_long(data: Path, port: int) -> N
         wait_until(lambda: _sent_all_it_can(peer, request), "the node to stop reading")
         node.process.terminate()
         node.wait_for("stop")
-        assert local.describe(node.log_dir).state == "stopping"
+        assert local_nodes.describe(node.log_dir).state == "stopping"
         wait_until(lambda: node.process.terminate() or node.process.poll() is not None, "the node to end")
         assert node.process.returncode == -signal.SIGTERM
     assert "SIGTERM again: ending at once" in node.log_text
@@ -215,7 +215,7 @@ def test_a_second_node_on_the_same_folder_is_refused(data: Path, port: int, tmp_
     config.write_text(f"node.id=1\nlog.dirs={data}/node-1\nlisteners=PLAINTEXT://127.0.0.1:{free_port()}\n")
     done = run("node", "start", "--config", str(config))
     assert done.code == 5
-    assert f"error: another node uses {data}/node-1: process {local.nodes_in(data)[0].pid}" in done.err
+    assert f"error: another node uses {data}/node-1: process {local_nodes.nodes_in(data)[0].pid}" in done.err
 
 
 def test_a_folder_that_cannot_be_made_is_reported(port: int) -> None:

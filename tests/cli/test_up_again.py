@@ -18,8 +18,8 @@ import pytest
 from cli.conftest import CommandResult, run
 from support.ports import free_port, free_ports_in_a_row
 
-from logctl import local
-from logctl.start_options import FILE
+from logctl.local import local_nodes
+from logctl.local.start_options import FILE
 
 
 @pytest.fixture
@@ -27,7 +27,7 @@ def data(tmp_path: Path) -> Iterator[Path]:
     """A data folder; its nodes are stopped at the end. Its name needs quotes in a shell."""
     folder = tmp_path / "my data"
     yield folder
-    for node in local.nodes_in(folder):
+    for node in local_nodes.nodes_in(folder):
         if node.pid is not None:
             os.kill(node.pid, signal.SIGKILL)
 
@@ -77,7 +77,7 @@ def test_a_password_is_neither_shown_nor_open_to_others(data: Path) -> None:
     assert "ssl.key.password=(not shown)" in second.err
     shown = run("node", "status", "--data", str(data)).out + json.dumps(status(data))
     assert "hush" not in first.err + second.err + shown
-    [node] = local.nodes_in(data)
+    [node] = local_nodes.nodes_in(data)
     assert b"hush" not in Path(f"/proc/{node.pid}/cmdline").read_bytes()
     holders = [path for path in data.rglob("*") if path.is_file() and b"hush" in path.read_bytes()]
     assert holders == [data / FILE]
@@ -129,7 +129,7 @@ def test_what_is_printed_as_the_next_step_works_as_it_stands(data: Path) -> None
     assert run(*create, env=home).code == 0
     assert run("topic", "list", "-o", "name", env=home).out == "", "it was made on the other node"
     assert run(*stop, env=home).code == 0
-    assert [node.is_running for node in local.nodes_in(folder)] == [False]
+    assert [node.is_running for node in local_nodes.nodes_in(folder)] == [False]
     assert run("down", env=home).code == 0
 
 

@@ -17,9 +17,9 @@ from support.apache import classpath, quick_environment
 from support.ports import free_ports_in_a_row
 from support.waiting import wait_until
 
-from logctl import local
 from logctl.engine.apache import layout
 from logctl.engine.apache.layout import ApacheFolderState, ApacheOptions
+from logctl.local import local_nodes
 
 SMALL = ("--heap", "256m", "-c", "offsets.topic.num.partitions=2", "-c", "broker.session.timeout.ms=2000",
          "-c", "broker.heartbeat.interval.ms=500", "--timeout", "120s")  # fmt: skip
@@ -30,7 +30,7 @@ def data(tmp_path: Path) -> Iterator[Path]:
     """A data folder; its nodes are stopped at the end. Java reads files as Latin-1, and log4j takes % for its own."""
     folder = tmp_path / "jörg 100%d ключ"
     yield folder
-    for node in local.nodes_in(folder):
+    for node in local_nodes.nodes_in(folder):
         if node.pid is not None:
             os.kill(node.pid, signal.SIGKILL)
 
@@ -79,7 +79,7 @@ def test_the_data_of_several_nodes_cannot_change_engines(data: Path) -> None:
     done = up(data, "--engine", "logctl")
     assert done.code == 2
     assert f"error: the data in {data} belongs to 3 nodes of Apache Kafka, and only the directory of a" in done.err
-    assert local.engine_of(data) == "apache"
+    assert local_nodes.engine_of(data) == "apache"
 
 
 def test_a_node_that_there_is_not_is_neither_started_nor_stopped(data: Path) -> None:

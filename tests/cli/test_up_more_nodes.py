@@ -14,7 +14,7 @@ from pathlib import Path
 from cli.conftest import CommandResult, environment, run
 from confluent_kafka import Producer
 
-from logctl import local
+from logctl.local import local_nodes
 
 KILLED = """
 import importlib, os, sys
@@ -35,13 +35,13 @@ main()
 """A command that is killed when a function is called for the time after so many calls."""
 STEPS = (
     ("logctl.cli.local.growth", "keep_settings_of_first", 0),
-    ("logctl.local_cluster", "save_layout", 0),
+    ("logctl.local.local_cluster", "save_layout", 0),
     ("logctl.cli.local.local_cluster", "prepare", 0),
     ("logctl.cli.local.local_cluster", "prepare", 1),
     ("logctl.cli.local.growth", "give_votes", 0),
     ("logctl.admin.nodes.voters", "need", 0),
     ("logctl.admin.nodes.voters", "need", 1),
-    ("logctl.local_cluster", "save_layout", 0),
+    ("logctl.local.local_cluster", "save_layout", 0),
 )
 
 
@@ -52,7 +52,7 @@ def up(folder: Path, *more: str) -> CommandResult:
 def start_one(folder: Path, *more: str) -> str:
     started = up(folder, "--port", "0", *more)
     assert started.code == 0, started.err
-    return local.nodes_in(folder)[0].addresses[0]
+    return local_nodes.nodes_in(folder)[0].addresses[0]
 
 
 def voters(address: str) -> list[int]:
@@ -94,10 +94,10 @@ def test_producers_go_on_while_two_nodes_join_and_topics_get_more_replicas(folde
     assert voters(address) == [1, 2, 3]
     altered = run("topic", "alter", "orders", "--replication-factor", "3", "-y", bootstrap=address)
     assert altered.code == 0, altered.err
-    first = local.nodes_in(folder)[0]
+    first = local_nodes.nodes_in(folder)[0]
     assert first.pid is not None
     os.kill(first.pid, signal.SIGKILL)
-    other = local.nodes_in(folder)[1].addresses[0]
+    other = local_nodes.nodes_in(folder)[1].addresses[0]
     read = run("record", "consume", "orders", "--from", "start", bootstrap=other)
     assert sorted(map(int, read.out.split())) == sorted(written)
     described = json.loads(run("topic", "describe", "orders", "-o", "json", bootstrap=other).out)
@@ -133,7 +133,7 @@ def test_a_folder_of_the_released_version_grows_with_its_records_and_groups(tmp_
     answers = tmp_path / "answers" / "one"
     grown = up(folder, "--nodes", "3", "--port", "0", "-c", "offsets.retention.minutes=2147483647")
     assert grown.code == 0, grown.err
-    address = local.nodes_in(folder)[2].addresses[0]
+    address = local_nodes.nodes_in(folder)[2].addresses[0]
     assert voters(address) == [1, 2, 3]
     assert run("topic", "alter", "gzip", "--replication-factor", "3", "-y", bootstrap=address).code == 0
     written = json.loads((answers / "records-gzip.json").read_bytes())

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 from support.command_runner import CommandResult, run_command
 
-from logctl import local
 from logctl.cli.main import main
 from logctl.engine.apache import run_tool
+from logctl.local import local_nodes
 
 Logctl = Callable[..., CommandResult]
 pytestmark = pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning")
@@ -32,7 +32,7 @@ def logctl(tmp_path: Path) -> Iterator[Logctl]:
         return done
 
     yield run
-    for node in local.nodes_in(tmp_path / "data"):
+    for node in local_nodes.nodes_in(tmp_path / "data"):
         if node.is_running and node.pid is not None:
             os.kill(node.pid, signal.SIGKILL)
 
@@ -46,7 +46,7 @@ def test_the_context_administers_and_others_get_what_acls_allow(logctl: Logctl, 
     logctl("topic", "create", "private", "-C", "data")
     logctl("user", "create", "ann", "--password", "env:PASSWORD", "-C", "data")
     logctl("acl", "grant", "--principal", "User:ann", "--operation", "read", "--topic", "orders", "-C", "data")
-    [address, *_] = local.nodes_in(tmp_path / "data")[0].addresses
+    [address, *_] = local_nodes.nodes_in(tmp_path / "data")[0].addresses
     ann = {
         "security.protocol": "SASL_SSL", "ssl.ca.location": f"{data}/tls/ca.pem",
         "sasl.mechanism": "SCRAM-SHA-256", "sasl.username": "ann", "sasl.password": "env:PASSWORD",
@@ -70,7 +70,7 @@ def test_a_first_start_that_fails_does_not_leave_the_next_one_open(logctl: Logct
     with socket.create_server(("127.0.0.1", 0)) as taken:
         logctl(*up, "--port", str(taken.getsockname()[1]), code=2)
     logctl(*up, "--port", "0")
-    [address] = local.nodes_in(tmp_path / "data")[0].addresses
+    [address] = local_nodes.nodes_in(tmp_path / "data")[0].addresses
     logctl("topic", "list", "-b", address, code=7)
     logctl("topic", "list", "-C", "data")
     logctl("down", "--data", str(tmp_path / "data"))
@@ -91,7 +91,7 @@ def test_a_directory_can_be_formatted_with_a_first_user(logctl: Logctl, tmp_path
 def test_apaches_tools_log_in_with_the_properties_of_the_folder(logctl: Logctl, tmp_path: Path) -> None:
     data = tmp_path / "data"
     logctl("up", "--secure", "--detach", "--data", str(data), "--port", "0")
-    [address] = local.nodes_in(data)[0].addresses
+    [address] = local_nodes.nodes_in(data)[0].addresses
     where = "--bootstrap-server", address, "--command-config", f"{data}/tls/admin.properties"
     created = run_tool("org.apache.kafka.tools.TopicCommand", *where, "--create", "--topic", "orders")
     assert created.stdout.strip() == "Created topic orders.", created.stderr

@@ -13,7 +13,7 @@ from pathlib import Path
 from cli.conftest import CommandResult, command, environment, run
 from support.waiting import wait_until
 
-from logctl import local
+from logctl.local import local_nodes
 
 Logctl = Callable[..., CommandResult]
 
@@ -22,8 +22,8 @@ def up(folder: Path, *more: str) -> CommandResult:
     return run("up", "--nodes", "3", "--port", "0", "--detach", "--data", str(folder), *more)
 
 
-def nodes(folder: Path) -> list[local.LocalNode]:
-    return local.nodes_in(folder)
+def nodes(folder: Path) -> list[local_nodes.LocalNode]:
+    return local_nodes.nodes_in(folder)
 
 
 def test_three_nodes_are_one_cluster_and_go_together(folder: Path) -> None:
@@ -75,7 +75,9 @@ def test_disks_that_are_lost_one_after_the_other_leave_the_quorum_whole(folder: 
         before = voters()
         assert node.pid is not None
         os.kill(node.pid, signal.SIGKILL)
-        wait_until(lambda log_dir=node.log_dir: not local.describe(Path(log_dir)).is_running, "the node to be gone")
+        wait_until(
+            lambda log_dir=node.log_dir: not local_nodes.describe(Path(log_dir)).is_running, "the node to be gone"
+        )
         shutil.rmtree(node.log_dir)
         assert run("up", "--detach", "--data", str(folder)).code == 0
         wait_until(

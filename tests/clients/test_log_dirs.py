@@ -18,7 +18,7 @@ from support.engines import Node, started
 from support.history import check
 from support.waiting import wait_until
 
-from logctl import local
+from logctl.local import local_nodes
 
 pytestmark = pytest.mark.on_both
 
@@ -42,7 +42,7 @@ def move(admin: KafkaAdminClient, target: str) -> None:
 
 def test_there_and_back_again(engine: str, tmp_path: Path, cast: Callable[[str], Client]) -> None:
     writer = cast("librdkafka")
-    usual = local.log_dir_of(tmp_path, 1) if engine == "logctl" else tmp_path / "data"
+    usual = local_nodes.log_dir_of(tmp_path, 1) if engine == "logctl" else tmp_path / "data"
     dirs = [str(usual), str(tmp_path / "second")]
     with started(engine, tmp_path, {"log.dirs": ",".join(dirs)}) as node:
         create_topic(node.address, "orders", 1)
@@ -68,7 +68,7 @@ def moves_there_and_back(node: Node, dirs: list[str], progress: Callable[[], Non
 
 
 def test_logctl_moves_levels_and_follows_a_file(engine: str, tmp_path: Path) -> None:
-    usual = local.log_dir_of(tmp_path, 1) if engine == "logctl" else tmp_path / "data"
+    usual = local_nodes.log_dir_of(tmp_path, 1) if engine == "logctl" else tmp_path / "data"
     first, second = str(usual), str(tmp_path / "second")
     with started(engine, tmp_path, {"log.dirs": f"{first},{second}"}) as node:
 

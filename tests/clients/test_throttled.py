@@ -9,8 +9,8 @@ import pytest
 from confluent_kafka import Producer
 from support.engines import started
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
 from logctl.wire.messages.alter_client_quotas import (
     AlterClientQuotasRequest,
     AlterClientQuotasRequestEntityData,

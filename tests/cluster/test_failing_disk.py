@@ -19,12 +19,12 @@ from support.node import Node
 from support.real_cluster import running_nodes
 from support.waiting import wait_until
 
-from logctl import local
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.meta_properties import format_directories
 from logctl.engine.node import new_uuid
+from logctl.engine.storage.meta_properties import format_directories
+from logctl.local import local_nodes
 from logctl.wire import errors
 from logctl.wire.messages.describe_log_dirs import DescribeLogDirsRequest
 
@@ -129,7 +129,7 @@ def directory_errors(node: Node) -> dict[str, int]:
 
 @pytest.mark.parametrize("trouble", [full_file_system, limited_files][: 2 if ROUNDS > 1 else 1])
 def test_a_directory_that_takes_no_more_gives_its_leaders_away(trouble: Any, tmp_path: Path) -> None:
-    log_dir, extra = local.log_dir_of(tmp_path, 1), tmp_path / "extra"
+    log_dir, extra = local_nodes.log_dir_of(tmp_path, 1), tmp_path / "extra"
     extra.mkdir()
     with trouble(extra) as given:
         paths = [str(log_dir), str(extra)]

@@ -19,9 +19,9 @@ from support.real_cluster import running_nodes
 from support.waiting import wait_until
 
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.meta_properties import format_directories
 from logctl.engine.node import new_uuid, wall_ms
-from logctl.engine.node_log import LINES_PER_SECOND
+from logctl.engine.process.node_log import LINES_PER_SECOND
+from logctl.engine.storage.meta_properties import format_directories
 from logctl.wire.records import iter_batches
 
 pytestmark = pytest.mark.xdist_group("lost directories")

@@ -16,15 +16,15 @@ from support.real_cluster import running_nodes
 from support.tools import Tools
 from support.waiting import wait_until
 
-from logctl import local
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.meta_properties import format_directories, read_identity
 from logctl.engine.node import new_uuid, wall_ms
+from logctl.engine.storage.meta_properties import format_directories, read_identity
 from logctl.errors import LogctlError
+from logctl.local import local_nodes
 from logctl.wire import errors
 from logctl.wire.messages.add_raft_voter import AddRaftVoterRequest, Listener
 from logctl.wire.messages.remove_raft_voter import RemoveRaftVoterRequest
@@ -45,7 +45,7 @@ def newcomer(folder: Path, node_id: int, seeds: str, cluster_id: str = CLUSTER_I
         "controller.listener.names": "CONTROLLER",
         "controller.quorum.bootstrap.servers": seeds,
     }
-    log_dir = str(local.log_dir_of(folder, node_id))
+    log_dir = str(local_nodes.log_dir_of(folder, node_id))
     format_directories(
         RealDisk(), [log_dir], cluster_id=cluster_id, node_id=node_id, new_uuid=new_uuid, now_ms=wall_ms()
     )

@@ -23,7 +23,7 @@ from support.real_cluster import running_nodes
 from support.steady_load import steady_load
 from support.tools import Tools
 
-from logctl import local, start_options
+from logctl.local import local_nodes, start_options
 
 pytestmark = [pytest.mark.java, pytest.mark.timeout(300)]
 
@@ -118,7 +118,7 @@ class MovingCluster:
     @contextmanager
     def without(self, node_id):
         data = self.folder / "data"
-        os.kill(next(node.pid for node in local.nodes_in(data) if node.node_id == node_id), signal.SIGKILL)
+        os.kill(next(node.pid for node in local_nodes.nodes_in(data) if node.node_id == node_id), signal.SIGKILL)
         try:
             settles(lambda: self.lists(node_id), False, 60)
             yield
@@ -167,7 +167,7 @@ def nodes(request, commands, tmp_path_factory):
         cluster("config", "set", "--broker", "2", *map("=".join, OWN_RATE.items()), "-y")
         yield cluster
     finally:
-        for node in local.nodes_in(data):
+        for node in local_nodes.nodes_in(data):
             with suppress(ProcessLookupError, TypeError):
                 os.kill(node.pid, signal.SIGKILL)
 
@@ -296,7 +296,7 @@ def test_a_source_dies_so_that_cancelling_is_refused_and_it_is_replaced(logctl):
 
 @pytest.fixture
 def small_disk(tmp_path):
-    path = local.log_dir_of(tmp_path, 3)
+    path = local_nodes.log_dir_of(tmp_path, 3)
     path.mkdir()
     if subprocess.call(["mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", path], stderr=subprocess.DEVNULL):
         pytest.skip("a small disk needs the right to mount")

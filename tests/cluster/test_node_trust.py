@@ -14,8 +14,8 @@ from support.ports import free_port
 from support.real_cluster import running_nodes, start_together
 from support.tools import Tools
 
-from logctl.engine.authorizer_settings import STANDARD
-from logctl.engine.config_file import ConfigFileEntry
+from logctl.engine.config.authorizer_settings import STANDARD
+from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.node import format_node
 from logctl.wire import errors
 from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest

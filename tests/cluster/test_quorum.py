@@ -13,11 +13,11 @@ from support.node import Node
 from support.real_cluster import running_nodes
 from support.waiting import wait_until
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster
 from logctl.wire.messages.vote import VoteRequest
 
 

@@ -16,10 +16,10 @@ from support.real_cluster import running_nodes
 from support.tools import Shell, Tools
 from support.waiting import wait_until
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.wire.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
     ReassignablePartition,

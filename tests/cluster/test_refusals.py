@@ -16,12 +16,12 @@ from support.node import Node
 from support.ports import free_port
 from support.waiting import wait_until
 
-from logctl import local
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.lifecycle import Detached, local_entries, start_detached
+from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.meta_properties import format_directories
 from logctl.engine.node import new_uuid, wall_ms
+from logctl.engine.process.lifecycle import Detached, local_entries, start_detached
+from logctl.engine.storage.meta_properties import format_directories
+from logctl.local import local_nodes
 from logctl.wire.messages.alter_partition import AlterPartitionRequest
 from logctl.wire.messages.broker_heartbeat import BrokerHeartbeatRequest
 from logctl.wire.messages.vote import VoteRequest
@@ -52,7 +52,7 @@ def test_a_client_may_not_speak_as_a_node(room: Accidents, request_: Any, versio
 @contextmanager
 def beginning(folder: Path, node: Node, node_id: int, cluster_id: str = CLUSTER_ID, **settings: str) -> Iterator[Path]:
     """A process with that id and a directory of its own, on the way; its diary."""
-    log_dir = local.log_dir_of(folder, node_id)
+    log_dir = local_nodes.log_dir_of(folder, node_id)
     format_directories(
         RealDisk(), [str(log_dir)], cluster_id=cluster_id, node_id=node_id, new_uuid=new_uuid, now_ms=wall_ms()
     )
@@ -104,7 +104,7 @@ def test_a_node_that_knows_other_voters_is_told_so(room: Accidents, tmp_path: Pa
 
 def test_the_directory_of_another_node_is_refused(room: Accidents, tmp_path: Path) -> None:
     node = room.nodes[3]
-    log_dir = local.log_dir_of(tmp_path, 3)
+    log_dir = local_nodes.log_dir_of(tmp_path, 3)
     format_directories(
         RealDisk(), [str(log_dir)], cluster_id=CLUSTER_ID, node_id=2, new_uuid=new_uuid, now_ms=wall_ms()
     )

@@ -10,7 +10,7 @@ import pytest
 
 from logctl.engine.apache import layout
 from logctl.engine.apache.layout import ApacheFolderState, ApacheLayout, ApacheMember, ApacheOptions, decide
-from logctl.engine.config_file import ConfigFileEntry
+from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.errors import UsageError
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.engine.authorizer_settings import STANDARD
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.settings import Settings
+from logctl.engine.config.authorizer_settings import STANDARD
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import Settings
 from logctl.errors import UsageError
 
 

@@ -9,11 +9,11 @@ import pytest
 from support.compaction import committed, table
 from support.logs import NOW, append, batch, real_log
 
-from logctl.engine.cleaner_process import CleanerProcess
 from logctl.engine.log.compaction.dirtiness import measure, plan_round
 from logctl.engine.log.compaction.plan import CleanedGroup, DamagedSegment, Round
 from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.log.log import Log, LogConfig
+from logctl.engine.storage.cleaner_process import CleanerProcess
 
 
 @pytest.fixture(scope="module")

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from logctl.engine.apache.by_config import ByConfig
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.settings import Settings
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import Settings
 from logctl.errors import UsageError
 
 CLASSES = "org.apache.kafka.common.config.provider"

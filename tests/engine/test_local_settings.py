@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from logctl import local_cluster
-from logctl.engine.local_settings import at_port, entries, new_layout, new_member, with_free_ports
+from logctl.engine.config.local_settings import at_port, entries, new_layout, new_member, with_free_ports
 from logctl.errors import OperationFailed, UsageError
+from logctl.local import local_cluster
 
 
 def settings(folder: Path, layout: local_cluster.ClusterLayout, node_id: int) -> dict[str, str]:

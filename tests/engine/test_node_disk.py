@@ -3,7 +3,7 @@
 import os
 import threading
 
-from logctl.engine.node_disk import NodeDisk
+from logctl.engine.storage.node_disk import NodeDisk
 
 
 def test_the_last_descriptor_is_closed_by_another_thread(tmp_path, monkeypatch):

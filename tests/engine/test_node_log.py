@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import json
 
-from logctl.engine.node_log import LINES_PER_SECOND, NodeLog
+from logctl.engine.process.node_log import LINES_PER_SECOND, NodeLog
 
 
 def test_an_entry_is_a_line_with_its_time_and_kind() -> None:

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from support.scripted import SILENCE, ScriptedBroker
 
-from logctl.engine.peers import PeerEndpoint, Peers
-from logctl.engine.poller import TickLoop
+from logctl.engine.network.peers import PeerEndpoint, Peers
+from logctl.engine.network.poller import TickLoop
 from logctl.wire import errors
 from logctl.wire.messages.api_versions import ApiVersion, ApiVersionsResponse
 from logctl.wire.messages.metadata import MetadataRequest

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from logctl.engine.catalogue import broker_settings, parse
-from logctl.engine.config_file import ConfigFileEntry, read_config
-from logctl.engine.settings import Settings
+from logctl.engine.config.catalogue import broker_settings, parse
+from logctl.engine.config.config_file import ConfigFileEntry, read_config
+from logctl.engine.config.settings import Settings
 from logctl.errors import UsageError
 
 

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from logctl import local_cluster, start_options
 from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.files import properties
-from logctl.start_options import StartOptions, remembered_if_started
+from logctl.local import local_cluster, start_options
+from logctl.local.start_options import StartOptions, remembered_if_started
 
 
 def test_what_is_given_later_wins_and_the_rest_stays() -> None:

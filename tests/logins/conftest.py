@@ -16,7 +16,7 @@ from support.live_server import Client
 from support.node import Node
 from support.ports import free_port
 
-from logctl.engine.authorizer_settings import STANDARD
+from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest
 from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
 

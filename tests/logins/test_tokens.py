@@ -8,7 +8,7 @@ import pytest
 from support.eventually import settles
 
 from logctl.engine.controller.delegation_tokens import hmac_of
-from logctl.local import read_properties
+from logctl.local.local_nodes import read_properties
 from logctl.security.sasl import jaas
 
 pytestmark = pytest.mark.xdist_group("logins")

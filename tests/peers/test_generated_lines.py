@@ -22,8 +22,8 @@ from support.script_lines import USES, generate
 from support.several import several_up
 from support.tools import Tools
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.routing import Cluster
 
 pytestmark = pytest.mark.xdist_group("generated-lines")
 FACTOR = int(os.environ.get("SCRIPT_LINES_FACTOR", "1"))

@@ -21,8 +21,8 @@ from logctl.engine.controller.brokers import start_broker
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.replay import apply
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.meta_properties import read_identity
 from logctl.engine.quorum.election_state import decode_state
+from logctl.engine.storage.meta_properties import read_identity
 from logctl.wire.messages.broker_registration import Feature
 from logctl.wire.primitives import uuid_text
 

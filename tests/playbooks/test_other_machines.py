@@ -17,7 +17,6 @@ from support.ports import free_port
 from support.ssh_server import SUDO, SshServer
 from support.waiting import wait_until
 
-from logctl import local
 from logctl.admin.contexts.session import ClusterTarget, FrontEnd, open_session
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.parameters import values_of
@@ -26,6 +25,7 @@ from logctl.admin.playbooks.reader import read_file
 from logctl.admin.playbooks.remote_access import machines
 from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.cli.local.rehearsal import RehearsedCluster, rehearse_steps, rehearsed
+from logctl.local import local_nodes
 
 
 @pytest.fixture(scope="module")
@@ -258,8 +258,8 @@ def test_playbooks_for_other_machines_are_rehearsed(reaching: PlaybookShell, mon
             assert node_of(cluster).pid not in (before, None)
 
 
-def node_of(cluster: RehearsedCluster) -> local.LocalNode:
-    [node] = local.nodes_in(cluster.folder)
+def node_of(cluster: RehearsedCluster) -> local_nodes.LocalNode:
+    [node] = local_nodes.nodes_in(cluster.folder)
     return node
 
 

@@ -17,11 +17,11 @@ from support.ssh_server import SshServer
 from support.steady_load import steady_load
 from support.waiting import wait_until
 
-from logctl import local
 from logctl.admin.contexts.session import ClusterTarget, open_session
 from logctl.admin.playbooks.catalogue import open_playbook
 from logctl.admin.playbooks.parameters import values_of
 from logctl.cli.local.rehearsal import RehearsedCluster, RehearsedFault, rehearse_steps, rehearsed
+from logctl.local import local_nodes
 
 pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("playbooks on three nodes")]
 
@@ -49,7 +49,7 @@ def three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ThreeNodes]:
             shell("group", "reset", "readers", "--topic", "orders", "--to-latest", "-y")
             yield shell
         finally:
-            for node in local.nodes_in(Path(shell.data)):
+            for node in local_nodes.nodes_in(Path(shell.data)):
                 if node.pid is not None:
                     os.kill(node.pid, signal.SIGKILL)
 
@@ -85,7 +85,7 @@ def machines(three: ThreeNodes, tmp_path_factory: pytest.TempPathFactory) -> Ite
 
 
 def pids(data: str) -> list[int | None]:
-    return [node.pid for node in local.nodes_in(Path(data))]
+    return [node.pid for node in local_nodes.nodes_in(Path(data))]
 
 
 def test_a_rolling_restart_reaches_every_node(three: ThreeNodes) -> None:
@@ -184,7 +184,7 @@ def test_a_broker_is_added_filled_and_taken_out_again(three: ThreeNodes) -> None
 def test_a_new_broker_takes_the_place_of_a_dead_one(three: ThreeNodes) -> None:
     three("up", "--nodes", "4", "--data", three.data, "--detach")
     new = three.json("node", "list")["nodes"][-1]["id"]
-    dead = local.describe(local.log_dir_of(Path(three.data), 3)).pid
+    dead = local_nodes.describe(local_nodes.log_dir_of(Path(three.data), 3)).pid
     assert dead is not None
     os.kill(dead, signal.SIGKILL)
     wait_until(lambda: three.node(3)["fenced"], "the cluster to notice")

@@ -10,7 +10,7 @@ import pytest
 
 from logctl.engine.broker.metadata.snapshots import decode_snapshot
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.meta_properties import (
+from logctl.engine.storage.meta_properties import (
     Identity,
     check_identity,
     format_directories,

@@ -8,7 +8,7 @@ import pytest
 from support.data_folder import data_folder
 from support.steady_load import steady_load
 
-from logctl.engine.authorizer_settings import STANDARD
+from logctl.engine.config.authorizer_settings import STANDARD
 
 RELEASE = "fc9c3c0"
 pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("rolling upgrade")]

@@ -21,8 +21,8 @@ from logctl.admin.contexts.contexts import path
 from logctl.admin.contexts.inventory import RemoteHost
 from logctl.admin.remote.file_edits import edit_settings, settings_in
 from logctl.admin.remote.node_files import settings_text, unit_text
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.settings import Settings
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import Settings
 from logctl.errors import UsageError
 from logctl.files.properties import parse_settings
 

@@ -9,11 +9,11 @@ import pytest
 from support.node import running_node
 
 from logctl.admin.access.users import salted_password
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.engine.config_file import ConfigFileEntry
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import Settings
 from logctl.engine.controller.scram_credentials import stored
-from logctl.engine.settings import Settings
 from logctl.errors import DeadlineExceeded, UsageError
 from logctl.security.sasl.client import Login
 from logctl.security.sasl.login_session import Authenticated, PlainServer

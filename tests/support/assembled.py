@@ -17,10 +17,10 @@ from typing import Any
 from logctl.engine.broker.request import PARKED, Peer
 from logctl.engine.broker.request_codec import read_request
 from logctl.engine.components import NodeComponents
-from logctl.engine.config_file import ConfigFileEntry
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.log.disk import Disk, RealDisk
-from logctl.engine.meta_properties import format_directories, open_directories
-from logctl.engine.settings import ListenerAddress, Settings
+from logctl.engine.storage.meta_properties import format_directories, open_directories
 from logctl.wire.api import API
 from logctl.wire.frames import request_frame
 from logctl.wire.schema import Message

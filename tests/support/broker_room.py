@@ -21,7 +21,8 @@ from logctl.engine.broker.partitions.purgatory import DelayedOperationPurgatory
 from logctl.engine.broker.partitions.replica import Replica
 from logctl.engine.broker.partitions.replica_manager import ReplicaManager
 from logctl.engine.broker.request import PARKED, Peer, Request
-from logctl.engine.config_file import ConfigFileEntry
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import Settings
 from logctl.engine.controller.decision import Controller
 from logctl.engine.controller.decision import ControllerSettings as DecisionRules
 from logctl.engine.controller.delta import difference
@@ -30,7 +31,6 @@ from logctl.engine.controller.image import Image, PartitionRegistration, Registe
 from logctl.engine.controller.replay import apply
 from logctl.engine.log.disk import Disk, RealDisk
 from logctl.engine.quorum.voters import VoterSet
-from logctl.engine.settings import Settings
 from logctl.wire.api import API
 from logctl.wire.records import NewRecord, build_batch, iter_batches, iter_records
 from logctl.wire.schema import Message

@@ -25,8 +25,8 @@ from textual import events
 
 from logctl.admin.contexts.target import ClusterTarget, approach
 from logctl.tui.app import DashboardApp
-from logctl.tui.cluster import ShownCluster
-from logctl.tui.collect import Collector
+from logctl.tui.data.cluster import ShownCluster
+from logctl.tui.data.collect import Collector
 
 START_TIMEOUT_S = 30.0
 WAIT_TIMEOUT_S = 30.0

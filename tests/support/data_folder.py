@@ -11,7 +11,7 @@ from support.command_runner import run_command
 from support.ports import free_ports_in_a_row
 from support.waiting import wait_until
 
-from logctl import local
+from logctl.local import local_nodes
 
 
 class DataFolder:
@@ -67,9 +67,9 @@ class DataFolder:
         return (self.path / f"node-{node_id}.log").read_text()
 
     def kill(self, node_id):
-        log_dir = local.log_dir_of(self.path, node_id)
-        os.kill(local.describe(log_dir).pid, signal.SIGKILL)
-        wait_until(lambda: not local.describe(log_dir).is_running, f"node {node_id} to end")
+        log_dir = local_nodes.log_dir_of(self.path, node_id)
+        os.kill(local_nodes.describe(log_dir).pid, signal.SIGKILL)
+        wait_until(lambda: not local_nodes.describe(log_dir).is_running, f"node {node_id} to end")
 
     def wait_in_sync(self):
         words = ("partition", "list", "--under-replicated", "-o", "name")

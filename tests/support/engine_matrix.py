@@ -26,10 +26,10 @@ from support.engines import started
 from support.several import several_up, start_again
 from support.tools import CONSUMER_GROUPS, Tools
 
-from logctl import local
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.local import local_nodes
 
 OURS, OURS3, APACHE, APACHE3 = "ours", "ours3", "apache", "apache3"
 CLUSTERS: Final = (OURS, OURS3, APACHE, APACHE3)
@@ -94,7 +94,7 @@ class MatrixCluster:
             os.kill(pid, signal.SIGCONT)
 
     def _pid(self, node_id: int) -> int:
-        pid = local.describe(local.log_dir_of(self.folder, node_id)).pid
+        pid = local_nodes.describe(local_nodes.log_dir_of(self.folder, node_id)).pid
         assert pid is not None, f"node {node_id} does not run"
         return pid
 

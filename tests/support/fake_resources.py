@@ -15,7 +15,7 @@ from logctl.admin.changes import executor
 from logctl.admin.changes import snapshot as observe
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State, Wants
-from logctl.admin.cluster.deadline import Deadline
+from logctl.client.deadline import Deadline
 from logctl.errors import LogctlError
 
 painted: dict[str, State] = {}

@@ -6,9 +6,9 @@ that is switched off, and the records are sent as an older producer would send t
 
 from __future__ import annotations
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.wire.messages.incremental_alter_configs import (
     AlterableConfig,
     AlterConfigsResource,

@@ -14,10 +14,10 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.coordinators import Coordinators, GroupResult
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.coordinators import Coordinators, GroupResult
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.wire.messages.consumer_group_heartbeat import ConsumerGroupHeartbeatRequest
 from logctl.wire.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from logctl.wire.messages.streams_group_heartbeat import StreamsGroupHeartbeatRequest, Subtopology, Topology

@@ -15,10 +15,10 @@ from typing import Any, TypeVar
 
 from support.broker_room import NODE, Room, registered
 
-from logctl.engine.limits import Limits
-from logctl.engine.poller import TickLoop
-from logctl.engine.server import Server
-from logctl.engine.settings import ListenerAddress
+from logctl.engine.config.settings import ListenerAddress
+from logctl.engine.network.limits import Limits
+from logctl.engine.network.poller import TickLoop
+from logctl.engine.network.server import Server
 from logctl.wire.api import API
 from logctl.wire.frames import read_response_header, request_frame
 from logctl.wire.schema import Message

@@ -16,7 +16,7 @@ from logctl.engine.controller.image import Image
 from logctl.engine.controller.topics import create_topics
 from logctl.engine.log.disk import Disk, RealDisk
 from logctl.engine.log.log import Log
-from logctl.engine.meta_properties import format_directories, read_identity
+from logctl.engine.storage.meta_properties import format_directories, read_identity
 from logctl.wire.messages.create_topics import CreateTopicsRequest
 
 NOW_MS = 1_700_000_000_000

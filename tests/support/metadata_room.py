@@ -29,10 +29,10 @@ from logctl.engine.controller.brokers import start_broker
 from logctl.engine.controller.decision import Controller, ControllerSettings, Decision
 from logctl.engine.controller.image import Image
 from logctl.engine.controller.topics import create_topics
-from logctl.engine.meta_properties import format_directories
 from logctl.engine.quorum.messages import NO_NODE
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet
 from logctl.engine.simulation.disk import SimulatedDisk
+from logctl.engine.storage.meta_properties import format_directories
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.errors import WireError

@@ -18,10 +18,10 @@ from pathlib import Path
 
 from support.ports import free_port
 
-from logctl import local
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.lifecycle import Detached, answers, local_entries, start_detached
-from logctl.local import stop
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.process.lifecycle import Detached, answers, local_entries, start_detached
+from logctl.local import local_nodes
+from logctl.local.local_nodes import stop
 
 START_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = 30.0
@@ -34,7 +34,7 @@ class Node:
         self.folder = folder
         self.port = port
         self.settings = settings
-        self.log_dir = local.log_dir_of(folder, node_id)
+        self.log_dir = local_nodes.log_dir_of(folder, node_id)
         self.diary_path = folder / f"{self.log_dir.name}.log"
         self._process: Detached | None = None
         self._node_id = node_id
@@ -72,7 +72,7 @@ class Node:
 
     def stop(self) -> None:
         """Stop it in order and wait for its end."""
-        node = local.describe(self.log_dir)
+        node = local_nodes.describe(self.log_dir)
         assert node.pid == self.pid, "the node has died"
         stop(node, STOP_TIMEOUT_S)
         self._end()

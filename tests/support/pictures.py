@@ -12,9 +12,9 @@ from pathlib import Path
 
 from support.dashboard import Dashboard
 
-from logctl.tui.player import RecordingPlayer
-from logctl.tui.recording import load
-from logctl.tui.replay import ReplayApp
+from logctl.tui.recordings.player import RecordingPlayer
+from logctl.tui.recordings.recording import load
+from logctl.tui.recordings.replay import ReplayApp
 
 TESTS = Path(__file__).parents[1]
 RECORDING = TESTS / "tui" / "demo.rec"

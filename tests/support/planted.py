@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from logctl.engine import connection
 from logctl.engine.broker.handlers import allocate_producer_ids
 from logctl.engine.broker.metadata.log_replication import MetadataLogView
 from logctl.engine.broker.metadata.metadata_log import MetadataLog
@@ -25,6 +24,7 @@ from logctl.engine.log.log import Log
 from logctl.engine.log.producers import ProducerStates
 from logctl.engine.log.recovery import Recovery
 from logctl.engine.log.scan import Scanner
+from logctl.engine.network import connection
 
 Plant = Callable[[pytest.MonkeyPatch], None]
 

@@ -16,11 +16,11 @@ from support.controller import CLUSTER_ID
 from support.node import Node
 from support.ports import free_port
 
-from logctl import local
 from logctl.engine.log.disk import RealDisk
-from logctl.engine.meta_properties import format_directories
 from logctl.engine.node import new_uuid, wall_ms
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet
+from logctl.engine.storage.meta_properties import format_directories
+from logctl.local import local_nodes
 
 LOOPBACK: Final = "127.0.0.1"
 
@@ -69,7 +69,7 @@ def running_nodes(
             own["listeners"] += f",INTERNAL://{LOOPBACK}:{port}"
             own["inter.broker.listener.name"] = "INTERNAL"
         nodes[node_id] = make(folder, outer, own, node_id)
-        log_dir = local.log_dir_of(folder, node_id)
+        log_dir = local_nodes.log_dir_of(folder, node_id)
         format_directories(
             RealDisk(),
             [str(log_dir)],

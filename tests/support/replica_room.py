@@ -33,10 +33,10 @@ from logctl.engine.broker.partitions.replica_manager import ReplicaManager
 from logctl.engine.broker.replication.fetcher import FetchLimits
 from logctl.engine.broker.request import PARKED, Peer, Request
 from logctl.engine.broker.request_codec import answer_parts, read_request
+from logctl.engine.config.settings import Settings
 from logctl.engine.controller.delta import difference
 from logctl.engine.controller.image import BrokerRegistration as Registered
 from logctl.engine.controller.image import Image, PartitionRegistration, TopicImage
-from logctl.engine.settings import Settings
 from logctl.engine.simulation.disk import SimulatedDisk
 from logctl.wire import errors
 from logctl.wire.api import API

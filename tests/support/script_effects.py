@@ -18,8 +18,8 @@ from support.waiting import wait_until
 
 from logctl.admin.access import acls, quotas, users
 from logctl.admin.access.acl_rules import Filter, PrincipalsAndHosts, rules_for
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.wire.messages.describe_client_quotas import DescribeClientQuotasRequest
 
 THROTTLED = "leader.replication.throttled.replicas=*"

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from logctl.engine.catalogue import SettingDefinition, broker_settings
+from logctl.engine.config.catalogue import SettingDefinition, broker_settings
+from logctl.engine.config.protections import PROTECTIONS
+from logctl.engine.config.settings import SWIFT
 from logctl.engine.controller import group_configs, topic_configs
 from logctl.engine.controller.config_types import ConfigDefinition
-from logctl.engine.protections import PROTECTIONS
-from logctl.engine.settings import SWIFT
 
 PAGE = Path(__file__).parents[2] / "docs" / "settings.md"
 

@@ -10,9 +10,9 @@ from support.dashboard import dashboard
 from support.node import running_node
 
 from logctl.admin.changes.registry import changes, find
-from logctl.tui.actions import registered
-from logctl.tui.commands import completions, parsed
-from logctl.tui.global_actions import ACTIONS
+from logctl.tui.control.actions import registered
+from logctl.tui.control.commands import completions, parsed
+from logctl.tui.control.global_actions import ACTIONS
 from logctl.tui.view import view_class
 from logctl.tui.views import VIEWS
 

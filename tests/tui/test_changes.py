@@ -16,7 +16,7 @@ from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.runner import plan_change
 from logctl.admin.contexts.target import ClusterTarget, approach
-from logctl.tui.cluster import ShownCluster
+from logctl.tui.data.cluster import ShownCluster
 
 
 @pytest.fixture(scope="module")

@@ -9,10 +9,10 @@ from support.dashboard import dashboard
 from support.node import running_node
 from support.scripted import ScriptedCluster
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.contexts.session import Session
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.tui.screens.groups import GROUPS
 from logctl.wire import errors
 from logctl.wire.messages.list_groups import ListedGroup, ListGroupsResponse

@@ -7,10 +7,10 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.real_cluster import running_nodes
 
-from logctl.tui.collect import Reading, ReadItems
-from logctl.tui.columns import ALERT
+from logctl.tui.data.collect import Reading, ReadItems
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.brokers import BROKERS, LOAD, Brokers
-from logctl.tui.store import ReadingStore
+from logctl.tui.widgets.columns import ALERT
 
 
 @pytest.fixture(scope="module")

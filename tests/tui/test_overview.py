@@ -9,11 +9,11 @@ from support.node import running_node
 
 from logctl.admin.records.produce_rate import ProduceMeter
 from logctl.errors import OperationFailed
-from logctl.tui.collect import Reading, ReadItems
-from logctl.tui.overview_body import sparkline
+from logctl.tui.data.collect import Reading, ReadItems
+from logctl.tui.data.sources import CHANGES, HEALTH, LAG
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.overview import Overview
-from logctl.tui.sources import CHANGES, HEALTH, LAG
-from logctl.tui.store import ReadingStore
+from logctl.tui.widgets.overview_body import sparkline
 
 
 @pytest.fixture(scope="module")

@@ -12,10 +12,10 @@ from support.node import running_node
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.topics.partition_listing import items_of
 from logctl.admin.topics.topics import FoundTopics
-from logctl.tui.collect import Reading, ReadItems
-from logctl.tui.columns import in_order
+from logctl.tui.data.collect import Reading, ReadItems
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.partitions import Partitions
-from logctl.tui.store import ReadingStore
+from logctl.tui.widgets.columns import in_order
 
 MANY = 10_000
 ROOM_MS = 20

@@ -14,11 +14,11 @@ from support.waiting import wait_until
 from logctl.admin.nodes.health import PartitionCounts
 from logctl.errors import OperationFailed, UsageError
 from logctl.security.secrets import Secret
-from logctl.tui.collect import PolledSource, Reading, ReadItems
-from logctl.tui.player import RecordingPlayer
-from logctl.tui.recorder import ReadingRecorder
-from logctl.tui.recording import ReadingEncoder, header, load
-from logctl.tui.replay import ReplayApp
+from logctl.tui.data.collect import PolledSource, Reading, ReadItems
+from logctl.tui.recordings.player import RecordingPlayer
+from logctl.tui.recordings.recorder import ReadingRecorder
+from logctl.tui.recordings.recording import ReadingEncoder, header, load
+from logctl.tui.recordings.replay import ReplayApp
 from logctl.tui.view import view_class
 from logctl.tui.views import VIEWS
 
@@ -143,7 +143,7 @@ def test_the_file_is_its_owners_and_replaces_nothing(tmp_path):
 
 
 def test_what_was_recorded_can_be_read_before_the_end(tmp_path, monkeypatch):
-    monkeypatch.setattr("logctl.tui.recorder._FLUSH_EVERY_S", 0.01)
+    monkeypatch.setattr("logctl.tui.recordings.recorder._FLUSH_EVERY_S", 0.01)
     recorder = ReadingRecorder(tmp_path / "file", "here")
     recorder.put(STEPS[0])
 

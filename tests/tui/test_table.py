@@ -13,9 +13,9 @@ from textual.app import App
 from logctl.admin.listings.columns import count, plain, size
 from logctl.admin.listings.text import neutral
 from logctl.errors import UsageError
-from logctl.tui.columns import aligned, all_listed, fitted
-from logctl.tui.filters import keep
-from logctl.tui.table import ItemTable
+from logctl.tui.widgets.columns import aligned, all_listed, fitted
+from logctl.tui.widgets.filters import keep
+from logctl.tui.widgets.table import ItemTable
 
 LISTED = (plain("NAME", "name"), plain("STATE", "state", spare=1), count("LAG", "lag"), size("SIZE", "size"))
 COLUMNS = all_listed(LISTED)

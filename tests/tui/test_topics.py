@@ -8,10 +8,10 @@ from support.node import running_node
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.nodes.health import ClusterView, faulty_topics
-from logctl.tui.collect import Reading, ReadItems
-from logctl.tui.columns import ALERT, NOT_READ, WARNING, in_order
+from logctl.tui.data.collect import Reading, ReadItems
+from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.topics import Topics
-from logctl.tui.store import ReadingStore
+from logctl.tui.widgets.columns import ALERT, NOT_READ, WARNING, in_order
 
 
 @pytest.fixture(scope="module")

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.cluster.deadline import Deadline
-    from logctl.admin.cluster.routing import Cluster
+    from logctl.client.deadline import Deadline
+    from logctl.client.routing import Cluster
 
 SUPER_USERS: Final = "super.users"
 ALLOW_WITHOUT_ACL: Final = "allow.everyone.if.no.acl.found"

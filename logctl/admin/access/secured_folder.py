@@ -12,10 +12,10 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from logctl import local
 from logctl.errors import OperationFailed, UsageError
+from logctl.local import local_nodes
+from logctl.local.start_options import load
 from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE
-from logctl.start_options import load
 
 ADMIN: Final = "admin"
 _DAYS: Final = 825
@@ -82,7 +82,7 @@ def _write_properties(path: Path, trust: Path) -> None:
         f'sasl.jaas.config={SCRAM_MODULE} required username="{ADMIN}" password="{token_urlsafe(24)}";',
     )
     try:
-        local.write_private(path, "".join(f"{line}\n" for line in lines))
+        local_nodes.write_private(path, "".join(f"{line}\n" for line in lines))
     except OSError as error:
         raise OperationFailed(f"{path} cannot be written: {error.strerror}") from None
 
@@ -92,7 +92,7 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
     from logctl.admin.contexts.contexts import changing, made
 
     name, path = folder.name, str(admin_properties(folder))
-    everywhere = [address for node in local.nodes_in(folder) for address in node.addresses] or addresses
+    everywhere = [address for node in local_nodes.nodes_in(folder) for address in node.addresses] or addresses
     context = made(name, ",".join(everywhere), (), path, None, None, "none")
     with changing() as held:
         before = held[0].contexts.get(name)

@@ -19,18 +19,18 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl import start_options
 from logctl.admin.access.first_users import from_properties
 from logctl.admin.access.secured_folder import ADMIN, admin_properties, is_secured, make_files, secured_settings
 from logctl.admin.access.users import Credential, list_users, set_password
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.configs.configs import Entity, describe_each
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.local import start_options
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

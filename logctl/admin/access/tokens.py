@@ -12,16 +12,16 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl import local
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.listings.units import duration_text
+from logctl.client.capabilities import need
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import OperationFailed, UsageError
 from logctl.files.text import reason
+from logctl.local import local_nodes
 from logctl.security.sasl import jaas
 from logctl.wire import errors
 from logctl.wire.api import API
@@ -74,7 +74,7 @@ def observe_token_files(cluster: Cluster, paths: tuple[str, ...], deadline: Dead
 
 def _id_in(path: str) -> str:
     try:
-        return jaas.parse(local.read_properties(Path(path))["sasl.jaas.config"]).options["username"]
+        return jaas.parse(local_nodes.read_properties(Path(path))["sasl.jaas.config"]).options["username"]
     except (KeyError, UsageError):
         return ""
 
@@ -150,7 +150,7 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     login = f'username="{token.token_id}" password="{b64encode(token.hmac).decode()}" tokenauth="true"'
     text = f"sasl.mechanism={wanted.mechanism}\nsasl.jaas.config={jaas.SCRAM_MODULE} required {login};\n"
     try:
-        local.write_private(Path(wanted.path), text)
+        local_nodes.write_private(Path(wanted.path), text)
     except OSError as error:
         _ask(cluster, ExpireDelegationTokenRequest(token.hmac, UNSET_MS), deadline)
         raise OperationFailed(f"{wanted.path} cannot be written: {reason(error)}", "no token was kept") from None

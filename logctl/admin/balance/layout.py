@@ -7,7 +7,7 @@ from math import inf
 from types import MappingProxyType
 from typing import Literal, NamedTuple
 
-from logctl.admin.cluster.positions import Place
+from logctl.client.positions import Place
 
 Measure = Literal["bytes", "replicas", "rate"]
 Replicas = tuple[int, ...]

@@ -23,7 +23,7 @@ from logctl.admin.balance.placement import place_demanded
 from logctl.admin.balance.search import improve
 from logctl.admin.balance.shares import Shares, are_reached, shares_of
 from logctl.admin.balance.transfers import cheapest_first, even_out
-from logctl.admin.cluster.positions import Place
+from logctl.client.positions import Place
 
 _ROUNDS_MAX: Final = 20
 """Shares change only when partitions get into more racks; a third round is rare."""

@@ -13,7 +13,7 @@ from math import inf
 from typing import NamedTuple
 
 from logctl.admin.balance.layout import Replicas, added
-from logctl.admin.cluster.positions import Place
+from logctl.client.positions import Place
 
 
 class ReplicaMove(NamedTuple):

@@ -31,8 +31,8 @@ from typing import Any, Final, NamedTuple, Protocol
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, State, observe
 from logctl.admin.changes.state_check import Remaining, about, agrees, remaining, stale, state_of
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import (
     Cancelled,
     DeadlineExceeded,

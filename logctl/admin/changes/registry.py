@@ -123,7 +123,7 @@ def changes_of(noun: str) -> dict[str, RegisteredChange]:
     """The changes of a noun, by verb. Raises UsageError for a noun without any."""
     if noun not in NOUNS:
         raise UsageError(f"there is no change of a {noun}", _near(noun, NOUNS))
-    module = import_module(f"logctl.admin.changes.catalogue.{noun}")
+    module = import_module(f"logctl.admin.catalogue.{noun}")
     return {one.verb: one for one in vars(module).values() if isinstance(one, RegisteredChange)}
 
 

@@ -12,8 +12,8 @@ from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, refusal
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster, ClusterBroker, Metadata, NeedsKRaft, refusal
 from logctl.errors import LogctlError
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.client import Gathered
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.configs.amounts import in_unit_of
+from logctl.client.capabilities import need
+from logctl.client.connections import Gathered
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.schema import Message
@@ -253,8 +253,8 @@ def existing(cluster: Cluster, kind: str, deadline: Deadline) -> list[Entity]:
 
 
 def _configured(cluster: Cluster, kind: str, deadline: Deadline) -> list[str]:
-    from logctl.admin.cluster.coordinators import newest
-    from logctl.admin.cluster.link import NotOffered
+    from logctl.client.coordinators import newest
+    from logctl.client.link import NotOffered
     from logctl.wire.messages.list_config_resources import ListConfigResourcesRequest
 
     need(cluster, "ListConfigResources", deadline)

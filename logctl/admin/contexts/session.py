@@ -8,10 +8,10 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Final, NamedTuple
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import Address
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.contexts.target import Approach, ClusterTarget, approach, refuse_to_ask
+from logctl.client.deadline import Deadline
+from logctl.client.link import Address
+from logctl.client.routing import Cluster
 
 __all__ = ["ClusterTarget", "FrontEnd", "Session", "open_session"]
 

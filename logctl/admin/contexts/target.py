@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.link import Address
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.link import Address
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
@@ -109,7 +109,7 @@ def _addresses(known: ClientProperties, context: Context | None) -> list[Address
 
 
 def _local() -> Address:
-    from logctl.local import default_address
+    from logctl.local.local_nodes import default_address
 
     found = default_address()
     if found is None:

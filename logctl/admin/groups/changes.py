@@ -11,13 +11,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
-from logctl.admin.cluster.coordinators import Coordinators, GroupResult
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.groups.groups import describe
 from logctl.admin.groups.kinds import SHARE, Group
 from logctl.admin.groups.lag import positions_of
+from logctl.client.coordinators import Coordinators, GroupResult
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 

@@ -6,17 +6,17 @@ import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.coordinator_faults import (
+from logctl.admin.groups.kinds import KINDS, Group
+from logctl.admin.topics.topics import is_pattern, near_names
+from logctl.client.coordinator_faults import (
     OFFSETS_TOPIC,
     group_coordinator_faults,
     leaders_of,
     listing_failures,
 )
-from logctl.admin.cluster.coordinators import Coordinators, newest
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.routing import Cluster, refusal
-from logctl.admin.groups.kinds import KINDS, Group
-from logctl.admin.topics.topics import is_pattern, near_names
+from logctl.client.coordinators import Coordinators, newest
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 

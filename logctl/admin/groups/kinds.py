@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.coordinators import GroupResult
-from logctl.admin.cluster.link import Address
-from logctl.admin.cluster.routing import ClusterBroker
+from logctl.client.coordinators import GroupResult
+from logctl.client.link import Address
+from logctl.client.routing import ClusterBroker
 from logctl.wire import errors
 from logctl.wire.primitives import MalformedMessage
 from logctl.wire.schema import Message

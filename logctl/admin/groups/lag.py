@@ -21,15 +21,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl.admin.cluster.capabilities import lacking
-from logctl.admin.cluster.coordinators import Coordinators, GroupResult, newest
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.partition_offsets import Edges, edges
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, Metadata, refusal
 from logctl.admin.groups.groups import FoundGroups, GroupOverview, GroupSelection, describe, meant, unknown_group
 from logctl.admin.groups.groups import list_groups as list_all
 from logctl.admin.groups.kinds import IDLE_STATES, SHARE, Group, Member
+from logctl.client.capabilities import lacking
+from logctl.client.coordinators import Coordinators, GroupResult, newest
+from logctl.client.deadline import Deadline
+from logctl.client.partition_offsets import Edges, edges
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, Metadata, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_text

@@ -5,12 +5,12 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag import GroupLag, lag_of_groups
 from logctl.admin.groups.lag_verdict import PATIENCE_S
 from logctl.admin.groups.lag_window import JudgedGroup, Window
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 
 
 class LagMonitor:

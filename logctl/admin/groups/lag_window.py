@@ -10,9 +10,9 @@ from collections import deque
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
-from logctl.admin.cluster.positions import Place
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_verdict import PATIENCE_S, LagFacts, LagSample, LagVerdict, judge, judge_group, judge_once
+from logctl.client.positions import Place
 
 LOOKS: Final = 24
 """How many looks a window holds; the oldest gives way."""

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.cluster.coordinators import Coordinators, GroupResult
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.groups.groups import describe, unknown_group
 from logctl.admin.groups.kinds import CLASSIC, CONSUMER, SHARE, Member
+from logctl.client.coordinators import Coordinators, GroupResult
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 

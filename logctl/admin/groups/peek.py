@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag import PartitionLag, lag_of_groups
 from logctl.admin.records.sample import Span, glance
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, UsageError
 from logctl.wire.records import Record as Record
 

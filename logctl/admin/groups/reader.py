@@ -21,16 +21,16 @@ import uuid
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
-from logctl.admin.cluster.coordinators import Coordinators, GroupResult, newest
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.groups.changes import commit_request, worst_code
 from logctl.admin.groups.groups import describe
 from logctl.admin.groups.kinds import Group
 from logctl.admin.groups.lag import positions_of
 from logctl.admin.groups.operations import is_live, live_group
 from logctl.admin.records.consumer import Consumer
+from logctl.client.coordinators import Coordinators, GroupResult, newest
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 

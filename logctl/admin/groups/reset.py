@@ -21,9 +21,6 @@ from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, State, Wants
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place, Range, list_offsets, ranges
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.groups.changes import key, observe_groups
 from logctl.admin.groups.groups import unknown_group
 from logctl.admin.groups.kinds import SHARE
@@ -37,6 +34,9 @@ from logctl.admin.groups.operations import (
     state_of_group,
 )
 from logctl.admin.topics.topics import near_names, unknown_topics
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place, Range, list_offsets, ranges
+from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed, UsageError
 
 _DURATION: Final = re.compile(

@@ -12,7 +12,7 @@ import csv
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from logctl.admin.cluster.positions import Place
+from logctl.client.positions import Place
 from logctl.errors import UsageError
 from logctl.files.spreadsheets import unmarked
 

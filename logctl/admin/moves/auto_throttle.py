@@ -12,9 +12,9 @@ from statistics import median
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import topics_of
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.reassignments import under_way
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.wire.messages.metadata import MetadataRequest
 
 ADJUST_EVERY_S: Final = 5.0

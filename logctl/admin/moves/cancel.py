@@ -10,9 +10,6 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.gates import cancel_gates, pass_gates
 from logctl.admin.moves.held import HeldPartition, every_partition
 from logctl.admin.moves.leftovers import CLAIMS, claims_ending_with, claims_in, restoration
@@ -20,6 +17,9 @@ from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas, arguments_of, reassign, under_way
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.wording import counted
+from logctl.client.capabilities import need
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, UsageError
 
 

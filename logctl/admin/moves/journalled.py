@@ -6,11 +6,11 @@ import os
 from typing import NamedTuple
 
 from logctl.admin.changes.history import History, JournalledPlan
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.leftovers import plans_of
 from logctl.admin.moves.reassignment_files import read_reassignment
 from logctl.admin.moves.reassignments import TargetReplicas, targets_in
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import UsageError
 from logctl.files.text import STDIN, source_name
 

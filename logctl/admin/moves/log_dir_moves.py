@@ -16,10 +16,6 @@ from logctl.admin.balance.planner import balance
 from logctl.admin.changes.executor import Event, ItemFailed, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo, joined_plans
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Resource, Snapshot, Wants
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.listings.units import size_text
 from logctl.admin.moves.estimate import CopyHistory
 from logctl.admin.moves.facts import DISKS, RESERVE_PERCENT, MoveFacts, facts_of, is_open, room_of
@@ -32,6 +28,10 @@ from logctl.admin.moves.reassignments import TargetReplicas, by_topic
 from logctl.admin.moves.throttles import LOG_DIR_RATE
 from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
 from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.client.capabilities import need
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire.messages.alter_replica_log_dirs import (
     AlterReplicaLogDir,

@@ -9,14 +9,14 @@ from math import inf
 from typing import NamedTuple
 
 from logctl.admin.balance.waves import ReplicaMove, busiest_bytes, duration_s
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.reassignments import RunningReassignment, by_topic, under_way
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 
 

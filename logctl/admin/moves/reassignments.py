@@ -10,11 +10,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition, Resource, State, topics_of
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.client.capabilities import need
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 

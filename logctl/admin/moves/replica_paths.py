@@ -7,12 +7,12 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.snapshot import Snapshot, Wants
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.reassignments import TargetReplicas, by_topic
 from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.topics.partitions import place_text
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster
 
 
 class ReplicaPath(NamedTuple):

@@ -12,8 +12,6 @@ from logctl.admin.balance.waves import ReplicaMove, busiest_bytes
 from logctl.admin.changes.executor import Progressed
 from logctl.admin.changes.history import INTERRUPTED, RUNNING, UNKNOWN
 from logctl.admin.changes.outcomes import progress_text
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves import move_listing
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.journalled import NamedReassignment, reassignments_of, targets_of
@@ -25,6 +23,8 @@ from logctl.admin.moves.replica_paths import replica_paths
 from logctl.admin.moves.throttles import replication_throttles, throttle_settings
 from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partitions import place_text
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 
 _SAMPLE_S: Final = 2.0
 _WHOLE_CLUSTER: Final = NamedReassignment("cluster", (), None)

@@ -23,10 +23,6 @@ from typing import Any, Final
 
 from logctl.admin.balance.waves import ReplicaMove, Wave, busiest_bytes, ingress_bytes_per_s, stages
 from logctl.admin.changes.executor import Event, ItemFailed, Outcomes, Progressed
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.moves.auto_throttle import ADJUST_EVERY_S, ClusterStrain, measure_strain, next_rate
 from logctl.admin.moves.estimate import STUCK_AFTER_S
 from logctl.admin.moves.facts import reported_log_dirs, room_bytes
@@ -38,6 +34,10 @@ from logctl.admin.topics.elections import elect
 from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
+from logctl.client.capabilities import need
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
 _METADATA_LAG_S: Final = 3.0

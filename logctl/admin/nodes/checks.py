@@ -20,15 +20,15 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition
-from logctl.admin.cluster.coordinator_faults import LOADING, OFFSETS_TOPIC
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster, NeedsKRaft
 from logctl.admin.moves.throttles import RATES, Throttles
 from logctl.admin.nodes.health import ClusterView, look, missing, unanswered
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
 from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.admin.wording import counted
+from logctl.client.coordinator_faults import LOADING, OFFSETS_TOPIC
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster, NeedsKRaft
 from logctl.errors import LogctlError, UsageError
 
 

@@ -12,10 +12,10 @@ from logctl.admin.listings.text import neutral
 from logctl.admin.nodes.listing import NODE_COLUMNS
 
 if TYPE_CHECKING:
-    from logctl.admin.cluster.capabilities import Compared, Offer
     from logctl.admin.nodes.health_monitor import HealthReport
     from logctl.admin.nodes.nodes import ClusterNode
     from logctl.admin.nodes.quorum import Quorum, QuorumReplica
+    from logctl.client.capabilities import Compared, Offer
 
 
 class InfoNode(TypedDict):

@@ -25,14 +25,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from logctl import local, local_cluster
 from logctl.admin.balance.waves import Wave
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants, observe
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.held import held_by, summary
 from logctl.admin.moves.limits import MoveLimits
@@ -50,7 +45,12 @@ from logctl.admin.nodes.voters import (
     voter,
 )
 from logctl.admin.wording import counted
+from logctl.client.capabilities import need
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
+from logctl.local import local_cluster, local_nodes
 from logctl.wire import errors
 
 
@@ -192,7 +192,7 @@ class Decommission(NamedTuple):
         found: tuple[str, ...] = ()
         quorum = snapshot.states.get(QUORUM) or {"voters": {}}
         if str(self.node_id) in quorum["voters"] and successor(quorum, self.node_id, snapshot.brokers) is None:
-            place = local.data_flag(Path(self.here.folder)) if self.here else ""
+            place = local_nodes.data_flag(Path(self.here.folder)) if self.here else ""
             more = f"`logctl node join --voter{place}` adds another"
             found = tuple(f"{one}; {more}" for one in tolerance(len(quorum["voters"]) - 1))
         if self._broker(snapshot) is None and held_by(self.node_id, snapshot, {}):
@@ -252,19 +252,19 @@ def stop_node(
         return {}
     _refuse_while_it_holds(cluster, node_id, deadline)
     _refuse_another_node(cluster, Path(log_dir), node_id)
-    node = local.describe(Path(log_dir))
+    node = local_nodes.describe(Path(log_dir))
     if node.pid is not None and node.pid <= 0:
         raise Declined(f"node {node_id} is locked by a process that cannot be seen from here", "stop it where it runs")
     if node.is_running:
-        local.stop(node, deadline.left_s)
+        local_nodes.stop(node, deadline.left_s)
         _wait_for_the_process(node, deadline)
     return {_directory(log_dir): None}
 
 
-def _wait_for_the_process(node: local.LocalNode, deadline: Deadline) -> None:
+def _wait_for_the_process(node: local_nodes.LocalNode, deadline: Deadline) -> None:
     """Apache Kafka lets its directory go a moment before it ends."""
     backoff = Backoff()
-    while local.describe(Path(node.log_dir)).is_running:
+    while local_nodes.describe(Path(node.log_dir)).is_running:
         if deadline.expired:
             raise DeadlineExceeded(f"node {node.node_id} (process {node.pid}) is still ending", "repeat the command")
         backoff.pause(deadline)
@@ -301,7 +301,7 @@ def set_aside(
     log_dir, folder, node_id = Path(arguments["log_dir"]), Path(arguments["folder"]), int(arguments["node_id"])
     if dry:
         return {}
-    if local.describe(log_dir).is_running:
+    if local_nodes.describe(log_dir).is_running:
         return {_directory(str(log_dir)): OperationFailed(f"node {node_id} runs again", "stop it, and try again")}
     _refuse_another_node(cluster, log_dir, node_id)
     local_cluster.forget(folder, node_id)

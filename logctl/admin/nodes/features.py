@@ -13,9 +13,9 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.cluster.capabilities import ask_each, need
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.client.capabilities import ask_each, need
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
@@ -258,7 +258,7 @@ def update_features(
     cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool
 ) -> dict[Resource, LogctlError | None]:
     """The action of a ChangeFeatures' step. `dry`: the controller validates only, where it can (UpdateFeatures 1)."""
-    from logctl.admin.cluster.coordinators import newest
+    from logctl.client.coordinators import newest
     from logctl.wire.messages.update_features import FeatureUpdateKey, UpdateFeaturesRequest
 
     need(cluster, "UpdateFeatures", deadline)

@@ -34,18 +34,18 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.fenced import fenced_brokers
-from logctl.admin.cluster.link import Address
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, ClusterBroker, refusal
 from logctl.admin.configs.configs import Entity, describe_each
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.topics.logdirs import BrokerLogDir, log_dir_from
+from logctl.client.capabilities import need
+from logctl.client.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults
+from logctl.client.deadline import Deadline
+from logctl.client.fenced import fenced_brokers
+from logctl.client.link import Address
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, ClusterBroker, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.messages.metadata import MetadataRequest

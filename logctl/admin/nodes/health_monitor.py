@@ -6,10 +6,10 @@ import time
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.checks import HealthFinding, HealthThresholds, judge, known, parts_of, verdict
 from logctl.admin.nodes.health import ClusterView, look
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 
 
 class HealthReport(NamedTuple):

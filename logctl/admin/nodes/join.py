@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.fenced import fenced_brokers
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.nodes.features import level_text, list_features
 from logctl.admin.nodes.quorum import describe_quorum
 from logctl.admin.nodes.voters import ALIVE_MS, parse_listener
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.fenced import fenced_brokers
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from logctl import local
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder
 from logctl.errors import UsageError
+from logctl.local import local_nodes
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -26,9 +26,9 @@ class DecommissionHere(NamedTuple):
     def resolve(self, session: Session) -> Decommission:
         """The operation with the node's directory, if it is one of this machine and this cluster. Raises UsageError
         where a folder was named that is another cluster's."""
-        folder = (Path(self.data) if self.data is not None else local.data_home()).absolute()
+        folder = (Path(self.data) if self.data is not None else local_nodes.data_home()).absolute()
         cluster_id = session.cluster.refresh(session.deadline).cluster_id
-        nodes = local.nodes_in(folder)
+        nodes = local_nodes.nodes_in(folder)
         for node in nodes:
             if node.node_id == self.operation.node_id and node.cluster_id == cluster_id:
                 return self.operation._replace(here=LocalNodeFolder(node.log_dir, str(folder)))

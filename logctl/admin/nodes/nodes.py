@@ -11,16 +11,16 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from logctl.admin.changes.snapshot import ObservedStates, State
-from logctl.admin.cluster.capabilities import ask_each
-from logctl.admin.cluster.client import Gathered
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.fenced import fenced_brokers
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster, ClusterBroker
 from logctl.admin.nodes.features import METADATA_VERSION, release_of, supported_by
 from logctl.admin.nodes.health import ClusterView, look
 from logctl.admin.nodes.quorum import QuorumReplica
 from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.client.capabilities import ask_each
+from logctl.client.connections import Gathered
+from logctl.client.deadline import Deadline
+from logctl.client.fenced import fenced_brokers
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster, ClusterBroker
 from logctl.errors import LogctlError
 
 

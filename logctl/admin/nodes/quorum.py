@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.client.capabilities import need
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, Unreachable
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID, uuid_text

@@ -21,18 +21,18 @@ from collections.abc import Generator, Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from logctl import local, node_identity, start_options
 from logctl.admin.changes.executor import Event, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Topic, Wants
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.configs.configs import Entity, describe_each
 from logctl.admin.nodes.health import look
 from logctl.admin.nodes.quorum import describe_quorum
 from logctl.admin.wording import counted
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, Declined, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.local import local_nodes, node_identity, start_options
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -57,9 +57,9 @@ class RestartRequest(NamedTuple):
 
     def resolve(self, session: Session) -> RestartNodes:
         """Raises UsageError for a node that does not run on this machine."""
-        folder = (Path(self.data) if self.data is not None else local.data_home()).absolute()
+        folder = (Path(self.data) if self.data is not None else local_nodes.data_home()).absolute()
         metadata = session.cluster.refresh(session.deadline)
-        here = {one.node_id: one for one in local.nodes_in(folder) if one.cluster_id == metadata.cluster_id}
+        here = {one.node_id: one for one in local_nodes.nodes_in(folder) if one.cluster_id == metadata.cluster_id}
         wanted = self.node_ids or tuple(here)
         for node_id in wanted:
             if node_id not in here:
@@ -90,7 +90,7 @@ def _controller(cluster: Cluster, deadline: Deadline, named: int) -> int:
 class RestartNodes(NamedTuple):
     """`minimum`: min.insync.replicas by topic."""
 
-    nodes: tuple[local.LocalNode, ...]
+    nodes: tuple[local_nodes.LocalNode, ...]
     folder: str
     controller: int
     minimum: Mapping[str, int]
@@ -116,7 +116,7 @@ class RestartNodes(NamedTuple):
         steps = tuple(map(self._step, self.nodes))
         return Plan(title, changes, steps, (), sentences, snapshot.cluster_id, Wants(looks=looks))
 
-    def _step(self, node: local.LocalNode) -> Step:
+    def _step(self, node: local_nodes.LocalNode) -> Step:
         controller = ", the active controller" if node.node_id == self.controller else ""
         arguments: dict[str, Any] = {"node_id": node.node_id, "log_dir": node.log_dir, "folder": self.folder}
         arguments["since_ms"] = node.started_ms
@@ -153,7 +153,7 @@ def _places(found: Counter[str]) -> str:
 # -- looking -----------------------------------------------------------------------------------------------------------
 
 
-def _restart(node: local.LocalNode) -> Resource:
+def _restart(node: local_nodes.LocalNode) -> Resource:
     return _named(node.node_id, node.started_ms, node.log_dir)
 
 
@@ -166,7 +166,7 @@ def observe_restarts(cluster: Cluster, names: tuple[str, ...], deadline: Deadlin
     found = {}
     for name in names:
         _, since, log_dir = name.split("@", 2)
-        node = local.describe(Path(log_dir))
+        node = local_nodes.describe(Path(log_dir))
         found[name] = {"restarted": node.is_running and node.started_ms > int(since)}
     return ObservedStates(dict(found), {})
 
@@ -184,7 +184,7 @@ def restart_node(
 def _restarting(
     cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
 ) -> Generator[Event, None, Outcomes]:
-    node = local.describe(Path(arguments["log_dir"]))
+    node = local_nodes.describe(Path(arguments["log_dir"]))
     node_id = int(arguments["node_id"])
     if node.node_id != node_id or node.cluster_id != cluster.cluster_id:
         raise OperationFailed(f"{node.log_dir} belongs to node {node.node_id} of cluster {node.cluster_id}")
@@ -194,7 +194,7 @@ def _restarting(
     held = _partitions(cluster, node_id, deadline, in_sync=node.is_running)
     yield Progressed("replica", 0, len(held))
     if node.is_running:
-        local.stop(node, deadline.left_s)
+        local_nodes.stop(node, deadline.left_s)
     deadline.renew()
     start_node(Path(arguments["folder"]), node_id, deadline.left_s)
     deadline.renew()

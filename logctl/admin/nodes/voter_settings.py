@@ -53,6 +53,6 @@ def _items(text: str) -> list[str]:
 
 def _directory_id(log_dir: Path) -> str | None:
     """Of a directory on this machine; None where it cannot be read."""
-    from logctl.local import read_properties
+    from logctl.local.local_nodes import read_properties
 
     return read_properties(log_dir / "meta.properties").get("directory.id")

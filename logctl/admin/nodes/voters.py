@@ -23,10 +23,10 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica, describe_quorum
+from logctl.client.capabilities import need
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.primitives import uuid_from_text

@@ -24,9 +24,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from logctl.admin.changes.journal import written_by
-from logctl.admin.cluster.coordinators import Coordinators, GroupResult
-from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.contexts.session import Session, session_with
+from logctl.client.coordinators import Coordinators, GroupResult
+from logctl.client.deadline import Backoff, Deadline
 from logctl.errors import Declined, LogctlError
 from logctl.wire import errors
 from logctl.wire.messages.describe_groups import DescribeGroupsRequest

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records.consumer import ConsumeOptions, Consumer, Notice
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire.checksum import crc32c
 from logctl.wire.errors import WireError

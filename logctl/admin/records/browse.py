@@ -25,10 +25,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from heapq import merge
 from typing import Final, NamedTuple
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import END, Position, PositionKind, Range, ranges, resolve
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered, Notice
+from logctl.client.deadline import Deadline
+from logctl.client.positions import END, Position, PositionKind, Range, ranges, resolve
+from logctl.client.routing import Cluster
 from logctl.errors import Cancelled, OperationFailed
 from logctl.wire.records import Record
 

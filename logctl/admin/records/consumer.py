@@ -25,12 +25,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.link import Call
-from logctl.admin.cluster.positions import BEGINNING, END, Place, Position, PositionKind, Range, ranges, resolve
-from logctl.admin.cluster.routing import METADATA_MAX_AGE_S, Cluster, leaderless, refusal
 from logctl.admin.records.aborted import batches_read
 from logctl.admin.topics.topics import check_name, unknown_topics
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.link import Call
+from logctl.client.positions import BEGINNING, END, Place, Position, PositionKind, Range, ranges, resolve
+from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, leaderless, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.errors import WireError

@@ -11,10 +11,10 @@ from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place, Range
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered, UnreadableBatch
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place, Range
+from logctl.client.routing import Cluster
 from logctl.wire.errors import WireError
 from logctl.wire.records import iter_records, read_header
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.coordinators import newest
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.positions import Place, offsets_request, parse_time_ms
-from logctl.admin.cluster.routing import Cluster, leaderless, refusal
+from logctl.client.coordinators import newest
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import Place, offsets_request, parse_time_ms
+from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 

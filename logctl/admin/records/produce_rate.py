@@ -14,10 +14,10 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.records.offsets import LATEST, spots_at
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster
 
 BUSIEST: Final = 1000
 """So many partitions are asked each time."""

@@ -34,13 +34,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.client import Lost
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.link import Call
-from logctl.admin.cluster.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.admin.records.partitioner import Sticky, partition_for
 from logctl.admin.topics.auto_created import request_creation
 from logctl.admin.topics.topics import check_name, near_names, unknown_topics
+from logctl.client.connections import Lost
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.link import Call
+from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData

@@ -16,10 +16,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, leaderless, refusal
 from logctl.admin.records.aborted import batches_read
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
 from logctl.wire.errors import WireError

@@ -22,9 +22,9 @@ import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.remote.connection import SshConnection, loaded_paramiko
 from logctl.admin.remote.events import StreamName
+from logctl.client.deadline import Deadline
 from logctl.errors import AccessDenied, Cancelled, DeadlineExceeded, UsageError
 
 if TYPE_CHECKING:

@@ -8,14 +8,14 @@ from typing import Any, Final
 
 from logctl.admin.changes.executor import Event, Outcomes, Progressed
 from logctl.admin.changes.snapshot import ObservedStates, Resource, State
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.contexts.inventory import RemoteHost, inventory
 from logctl.admin.remote.events import RemoteDone, RemoteEvent, RemoteFailed, RemoteProgress
 from logctl.admin.remote.executable import digest_of
 from logctl.admin.remote.file_edits import edit_settings, edit_unit
 from logctl.admin.remote.node_files import FILES, file_bytes, places_of
 from logctl.admin.remote.nodes import RemoteNodes
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed, StalePlan
 from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
 

@@ -27,7 +27,6 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Final, NamedTuple, Self
 
-from logctl.admin.cluster.deadline import Deadline
 from logctl.admin.contexts.inventory import RemoteHost, jump_host, select
 from logctl.admin.remote.command import CommandIo, RemoteCommand, carry_out_command, joined
 from logctl.admin.remote.connection import AskSecret, SshConnection
@@ -42,6 +41,7 @@ from logctl.admin.remote.events import (
 )
 from logctl.admin.remote.kept import KeptOutput, Lines
 from logctl.admin.remote.known_hosts import HostKey, KnownHosts
+from logctl.client.deadline import Deadline
 from logctl.errors import Cancelled, LogctlError, OperationFailed, UsageError
 from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 from logctl.wire import errors
 

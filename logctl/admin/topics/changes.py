@@ -9,12 +9,12 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.executor import ExplainedOutcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Topic, Wants
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.configs.values import same_value
 from logctl.admin.topics.pending_deletion import PENDING_HINT, pending_deletions
 from logctl.admin.topics.topics import TopicSelection, check_name, no_match, refuse_patterns, unknown_topics
 from logctl.admin.wording import counted
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 

@@ -21,10 +21,14 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.cluster.client import Gathered, Lost
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.positions import (
+from logctl.admin.topics.logdirs import leader_sizes
+from logctl.admin.topics.partition_files import read_partition_file, whole_number
+from logctl.admin.topics.partitions import parse_place, place_text
+from logctl.admin.topics.topics import unknown_topics
+from logctl.client.connections import Gathered, Lost
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.link import NotOffered
+from logctl.client.positions import (
     END,
     Place,
     Position,
@@ -34,11 +38,7 @@ from logctl.admin.cluster.positions import (
     parse_time_ms,
     resolve,
 )
-from logctl.admin.cluster.routing import Cluster, refusal
-from logctl.admin.topics.logdirs import leader_sizes
-from logctl.admin.topics.partition_files import read_partition_file, whole_number
-from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.admin.topics.topics import unknown_topics
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.schema import Message

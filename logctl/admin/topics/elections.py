@@ -15,12 +15,12 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Partition, Resource, Snapshot, State, Topic, Wants, topic_from
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, refusal
 from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.admin.topics.topics import unknown_topics
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.client import Gathered
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.client.connections import Gathered
+from logctl.client.deadline import Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.schema import Message
@@ -120,7 +120,7 @@ def describe_log_dirs(
 
 def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]:
     """Brokers that are registered and cannot be asked, where the cluster reports them."""
-    from logctl.admin.cluster.fenced import fenced_brokers
+    from logctl.client.fenced import fenced_brokers
 
     try:
         fenced = fenced_brokers(cluster, deadline)

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from logctl.admin.cluster.positions import Place
+from logctl.client.positions import Place
 from logctl.errors import UsageError
 from logctl.files.json_text import parse
 

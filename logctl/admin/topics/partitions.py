@@ -15,10 +15,10 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.link import NotOffered
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import AccessDenied, UsageError
 from logctl.wire import errors
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster
 from logctl.admin.topics.logdirs import Directories, describe_log_dirs
 from logctl.admin.topics.topics import TopicSelection, list_topics
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, Unreachable
 
 

@@ -16,8 +16,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Snapshot, Topic, Wants, observe, topic_from
-from logctl.admin.cluster.deadline import Deadline
-from logctl.admin.cluster.routing import Cluster, refusal
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 

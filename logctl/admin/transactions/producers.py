@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, leaderless, refusal
 from logctl.admin.transactions.states import TransactionDescription, Wanted, describe_transactions, list_transactions
+from logctl.client.capabilities import need
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.errors import LogctlError
 from logctl.wire import errors
 

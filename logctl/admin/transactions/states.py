@@ -9,18 +9,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.cluster.capabilities import need
-from logctl.admin.cluster.coordinator_faults import (
+from logctl.client.capabilities import need
+from logctl.client.coordinator_faults import (
     TRANSACTIONS_TOPIC,
     leaders_of,
     listing_failures,
     offline_coordinators,
 )
-from logctl.admin.cluster.coordinators import newest
-from logctl.admin.cluster.deadline import Backoff, Deadline
-from logctl.admin.cluster.link import Address
-from logctl.admin.cluster.positions import Place
-from logctl.admin.cluster.routing import Cluster, ClusterBroker, refusal
+from logctl.client.coordinators import newest
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.link import Address
+from logctl.client.positions import Place
+from logctl.client.routing import Cluster, ClusterBroker, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 

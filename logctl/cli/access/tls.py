@@ -7,11 +7,11 @@ from typing import Annotated
 
 import typer
 
-from logctl import local
 from logctl.admin.access.certificates import LISTED
 from logctl.admin.listings.listing import View
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.output import note
+from logctl.local import local_nodes
 
 Folder = Annotated[
     Path | None,
@@ -58,7 +58,7 @@ def init_command(
     """
     from logctl.admin.access.certificates import WantedCertificate, issued_in, make, wanted_nodes
 
-    place = (folder or local.data_home() / "tls").absolute()
+    place = (folder or local_nodes.data_home() / "tls").absolute()
     wanted = [*wanted_nodes(nodes or ()), *(WantedCertificate(name) for name in clients or ())]
     if replace and not wanted:
         wanted = issued_in(place)
@@ -88,4 +88,4 @@ def list_command(
     """
     from logctl.admin.access.certificates import listed
 
-    return LISTED.view(listed(paths or [local.data_home() / "tls"]))
+    return LISTED.view(listed(paths or [local_nodes.data_home() / "tls"]))

@@ -23,7 +23,7 @@ def run(given: GivenOptions) -> int:
     if "bootstrap-server" not in given:
         raise Misused(PURPOSE)
     with connected(given) as session:
-        from logctl.admin.cluster.capabilities import ask_each, served
+        from logctl.client.capabilities import ask_each, served
 
         session.cluster.refresh(session.deadline)
         versions_by_node = ask_each(session.cluster, session.deadline)
@@ -45,7 +45,7 @@ def failed(error: LogctlError) -> int:
 
 def _lines(versions: Mapping[int, tuple[int, int]]) -> Iterator[str]:
     """Each API that clients or the broker know: its versions, and the newest that both have."""
-    from logctl.admin.cluster.capabilities import compared, offers
+    from logctl.client.capabilities import compared, offers
 
     known = {one.key: one.api for one in offers({0: versions})}
     used = {one.key: one.used for one in compared({0: versions})}

@@ -16,10 +16,10 @@ from logctl.cli.apache.topic_patterns import topic_pattern
 from logctl.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
-    from logctl.admin.cluster.positions import Position
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.consumer import ConsumeOptions, Consumer
     from logctl.admin.records.text import Writer
+    from logctl.client.positions import Position
 
 PURPOSE = "This tool helps to read data from Kafka topics and outputs it to standard output."
 OPTIONS = """
@@ -182,7 +182,7 @@ def _print_timeout() -> None:
 def _topics(session: Session, given: GivenOptions) -> list[str]:
     """The topics to read. One that does not exist is requested, so that the cluster may create it, and waited for; none
     when the time is over."""
-    from logctl.admin.cluster.deadline import Deadline
+    from logctl.client.deadline import Deadline
 
     name, include = given.text("topic"), given.text("include")
     limit_ms = _limit(given, "timeout-ms")
@@ -215,7 +215,7 @@ def _consume_options(given: GivenOptions) -> ConsumeOptions:
 
 
 def _start(given: GivenOptions) -> Position:
-    from logctl.admin.cluster.positions import BEGINNING, END, parse_position
+    from logctl.client.positions import BEGINNING, END, parse_position
 
     offset = given.text("offset")
     if offset is not None and offset.isdecimal():

@@ -14,9 +14,9 @@ from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import State
-    from logctl.admin.cluster.positions import Place
     from logctl.admin.contexts.session import Session
     from logctl.admin.groups.reset import ResetGroups
+    from logctl.client.positions import Place
 
 _NO_ACTION: Final = (
     "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require "

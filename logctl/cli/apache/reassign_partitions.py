@@ -14,9 +14,9 @@ from logctl.cli.apache.session import carry_out, connected
 from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.cluster.positions import Place
     from logctl.admin.contexts.session import Session
     from logctl.admin.moves.reassignments import TargetReplicas
+    from logctl.client.positions import Place
 
 PURPOSE = "This tool helps to move topic partitions between replicas."
 OPTIONS = """

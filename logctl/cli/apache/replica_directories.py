@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.moves.replica_paths import CancelLogDirMoves, ReplicaPath, replica_paths
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.session import carry_out, change
+from logctl.client.deadline import Backoff, Deadline
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

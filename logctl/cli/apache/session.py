@@ -9,10 +9,10 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.cluster.deadline import Backoff
 from logctl.admin.contexts.session import ClusterTarget, FrontEnd, Session, open_session
 from logctl.cli.apache.failures import ScriptFailure
 from logctl.cli.apache.options import GivenOptions
+from logctl.client.deadline import Backoff
 from logctl.errors import Unreachable
 
 if TYPE_CHECKING:

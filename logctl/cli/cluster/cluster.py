@@ -129,7 +129,7 @@ def health_command(
 
 def _until_healthy(monitor: HealthMonitor, session: Session) -> HealthReport:
     """Look again until nothing serious is found or time is up; a cluster that is away meanwhile is not given up."""
-    from logctl.admin.cluster.deadline import Backoff
+    from logctl.client.deadline import Backoff
     from logctl.errors import DeadlineExceeded, Unreachable
 
     backoff, progress = Backoff(), output.Progress()
@@ -194,7 +194,7 @@ def api_versions_command(
     Example:
       logctl cluster api-versions --differences
     """
-    from logctl.admin.cluster.capabilities import ask_each, compared, served
+    from logctl.client.capabilities import ask_each, compared, served
     from logctl.errors import OperationFailed
 
     metadata = session.cluster.refresh(session.deadline)
@@ -225,7 +225,7 @@ def capabilities_command(
     Example:
       logctl cluster capabilities --lacking
     """
-    from logctl.admin.cluster.capabilities import ask_each, offers, served
+    from logctl.client.capabilities import ask_each, offers, served
 
     metadata = session.cluster.refresh(session.deadline)
     gathered = ask_each(session.cluster, session.deadline)

@@ -252,7 +252,7 @@ def _contexts_changed_ns() -> int:
 
 
 def _nodes_here() -> list[str]:
-    from logctl.local import data_home, nodes_in
+    from logctl.local.local_nodes import data_home, nodes_in
 
     try:
         return [str(node.node_id) for node in nodes_in(data_home())]

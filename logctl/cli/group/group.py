@@ -1,4 +1,4 @@
-"""logctl group: list, describe, members. What changes groups is registered in `admin/changes/catalogue`."""
+"""logctl group: list, describe, members. What changes groups is registered in `admin/catalogue`."""
 
 from __future__ import annotations
 
@@ -101,8 +101,8 @@ def members_command(
 def _describe(
     session: Session, groups: list[str] | None, named: list[str] | None, state: str | None, kind: str | None
 ) -> FoundGroups:
-    from logctl.admin.cluster.coordinators import Coordinators
     from logctl.admin.groups.groups import describe_groups
+    from logctl.client.coordinators import Coordinators
 
     return describe_groups(Coordinators(session.cluster), selection(groups, named, state, kind), session.deadline)
 

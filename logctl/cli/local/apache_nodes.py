@@ -17,7 +17,6 @@ from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl import local
 from logctl.cli.local.starting import (
     FOREGROUND_PATIENCE_S,
     StartChoice,
@@ -28,14 +27,15 @@ from logctl.cli.local.starting import (
     no_such_node,
 )
 from logctl.errors import Declined, OperationFailed, UsageError
-from logctl.start_options import StartOptions, remembered_if_started, save
+from logctl.local import local_nodes
+from logctl.local.start_options import StartOptions, remembered_if_started, save
 
 if TYPE_CHECKING:
     from logctl.engine.apache.by_config import ByConfig
     from logctl.engine.apache.cluster import ApacheNodes, Say
     from logctl.engine.apache.layout import ApacheLayout, ApacheMember, ApacheOptions
-    from logctl.engine.config_file import ConfigFileEntry
-    from logctl.local import LocalNode
+    from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.local.local_nodes import LocalNode
 
 ENGINES: Final = ("logctl", "apache")
 NAMES: Final = {"logctl": "the bundled engine", "apache": "Apache Kafka"}
@@ -65,13 +65,13 @@ def engine_for(folder: Path, named: str | None, flags: ApacheFlags) -> str:
     UsageError and Declined when that cannot be."""
     if named is not None and named not in ENGINES:
         raise UsageError(f"--engine is logctl or apache, not {named!r}")
-    remembered = local.engine_of(folder)
+    remembered = local_nodes.engine_of(folder)
     engine = named or remembered
-    others = [node for node in local.nodes_in(folder) if node.is_running and node.engine != engine]
+    others = [node for node in local_nodes.nodes_in(folder) if node.is_running and node.engine != engine]
     if others:
         raise Declined(
             f"node {others[0].node_id} runs with {NAMES[others[0].engine]} in {folder}",
-            f"two engines cannot share a directory at once: stop it first with `logctl down{local.data_flag(folder)}`",
+            f"two engines cannot share a directory at once: stop it first with `logctl down{local_nodes.data_flag(folder)}`",
         )
     if engine == "logctl":
         _check_bundled(flags)
@@ -84,14 +84,14 @@ def engine_for(folder: Path, named: str | None, flags: ApacheFlags) -> str:
 
 def _refuse_several_bundled(folder: Path) -> None:
     """Raises UsageError for a folder of several bundled nodes: Apache Kafka would start one without the others."""
-    from logctl import local_cluster
+    from logctl.local import local_cluster
 
     bundled = local_cluster.load_layout(folder)
     if bundled is not None and len(bundled.members) > 1:
         raise UsageError(
             f"the data in {folder} belongs to {len(bundled.members)} nodes of the bundled engine, and only the"
             " directory of a single node can change engines",
-            f"start them with `logctl up{local.data_flag(folder)}`, or use another --data folder",
+            f"start them with `logctl up{local_nodes.data_flag(folder)}`, or use another --data folder",
         )
 
 
@@ -114,10 +114,10 @@ def _back_to_bundled(folder: Path) -> None:
         raise UsageError(
             f"the data in {folder} belongs to {len(before.members)} nodes of Apache Kafka, and only the directory of a "
             "single node can change hands",
-            f"start them with `logctl up --engine apache{local.data_flag(folder)}`, or use another --data folder",
+            f"start them with `logctl up --engine apache{local_nodes.data_flag(folder)}`, or use another --data folder",
         )
     layout.save(folder, replace(before, engine="logctl"))
-    back = f"logctl up --engine apache{local.data_flag(folder)}"
+    back = f"logctl up --engine apache{local_nodes.data_flag(folder)}"
     note(f"the data in {folder} goes from Apache Kafka to the bundled engine; back with `{back}`")
 
 
@@ -214,11 +214,11 @@ class _Wanted(NamedTuple):
 def _wanted(folder: Path, asked: StartFlags, flags: ApacheFlags, cluster_id: str | None = None) -> _Wanted:
     """The layout of the folder, and which of its nodes are to be started: those that do not run."""
     from logctl.engine.apache import layout
-    from logctl.engine.port_owner import free_port
+    from logctl.engine.network.port_owner import free_port
 
     chosen = choose(folder, asked)
     before = layout.load(folder)
-    running = [node for node in local.nodes_in(folder) if node.is_running]
+    running = [node for node in local_nodes.nodes_in(folder) if node.is_running]
     port = asked.port
     if not running and port is None and (before is None or len(before.brokers) == 1):
         port = chosen.options.port  # of the bundled engine, which ran the node before
@@ -259,13 +259,13 @@ def _new_id() -> str:
 def _cluster_there(folder: Path, before: ApacheLayout | None) -> str | None:
     """The cluster of `node-1`, when the bundled engine has made it and Apache Kafka is to take it over; reported
     then."""
-    properties = local.read_properties(local.log_dir_of(folder, 1) / "meta.properties")
+    properties = local_nodes.read_properties(local_nodes.log_dir_of(folder, 1) / "meta.properties")
     if not properties:
         return None
     if before is None or before.engine != "apache":
         from logctl.cli.shell.output import note
 
-        back = f"logctl up --engine logctl{local.data_flag(folder)}"
+        back = f"logctl up --engine logctl{local_nodes.data_flag(folder)}"
         note(f"the data in {folder} goes to Apache Kafka; back with `{back}`")
     return properties.get("cluster.id")
 
@@ -285,7 +285,7 @@ def have_artifacts(version: str, kafka_home: str | None) -> None:
 
 
 def _report_running(folder: Path) -> None:
-    for node in local.nodes_in(folder):
+    for node in local_nodes.nodes_in(folder):
         if not node.is_running:
             continue
         where = f" at {', '.join(node.addresses)}" if node.addresses else ""
@@ -335,7 +335,7 @@ def format_by_config(
 
     laid = _by_config(config, settings, flags)
     log_dir = laid.log_dirs[0]
-    properties = local.read_properties(log_dir / "meta.properties")
+    properties = local_nodes.read_properties(log_dir / "meta.properties")
     _refuse_another(log_dir, properties, cluster_id)
     if properties:
         note(f"{log_dir} was prepared for node {properties.get('node.id')} of cluster {properties.get('cluster.id')}")
@@ -352,8 +352,8 @@ def format_folder(folder: Path, cluster_id: str | None, asked: StartFlags, flags
     from logctl.cli.shell.output import note
     from logctl.engine.apache.cluster import ApacheNodes
 
-    log_dir = local.log_dir_of(folder, 1)
-    _refuse_another(log_dir, local.read_properties(log_dir / "meta.properties"), cluster_id)
+    log_dir = local_nodes.log_dir_of(folder, 1)
+    _refuse_another(log_dir, local_nodes.read_properties(log_dir / "meta.properties"), cluster_id)
     wanted = _wanted(folder, asked, flags, cluster_id)
     ApacheNodes(folder, wanted.layout, lambda kind, sentence, node_id: note(sentence), diary=False).prepare(
         wanted.members
@@ -369,7 +369,7 @@ def _refuse_another(log_dir: Path, properties: Mapping[str, str], cluster_id: st
 
 def _by_config(config: str, settings: Sequence[ConfigFileEntry], flags: ApacheFlags) -> ByConfig:
     from logctl.engine.apache.by_config import ByConfig
-    from logctl.engine.config_file import read_config
+    from logctl.engine.config.config_file import read_config
 
     asked = wish(None, (), flags)
     return ByConfig.of([*read_config(config), *settings], asked.version, asked.kafka_home, asked.heap)
@@ -379,7 +379,7 @@ def _by_config(config: str, settings: Sequence[ConfigFileEntry], flags: ApacheFl
 
 
 def _log_to_stderr(form: str) -> Say:
-    from logctl.engine.node_log import NodeLog
+    from logctl.engine.process.node_log import NodeLog
 
     node_log = NodeLog(sys.stderr, form)
 
@@ -392,13 +392,13 @@ def _log_to_stderr(form: str) -> Say:
 def _log_to_files(folder: Path, layout: ApacheLayout, form: str) -> Say:
     """Each node's entries go to its own file; what concerns all of them to every file."""
     from logctl.engine.apache.cluster import log_file_of
-    from logctl.engine.node_log import NodeLog
+    from logctl.engine.process.node_log import NodeLog
 
     node_ids = [member.node_id for member in layout.members]
 
     def write_entry(kind: str, sentence: str, node_id: int) -> None:
         for one in [node_id] if node_id else node_ids:
-            path = log_file_of(local.log_dir_of(folder, one))
+            path = log_file_of(local_nodes.log_dir_of(folder, one))
             try:
                 with path.open("a", encoding="utf-8") as file:
                     NodeLog(file, form).say(kind, sentence)
@@ -427,7 +427,7 @@ def stop_nodes(nodes: Sequence[LocalNode], timeout_s: float) -> None:
 
 
 def _write_down(node: LocalNode, sentence: str) -> None:
-    from logctl.engine.node_log import NodeLog
+    from logctl.engine.process.node_log import NodeLog
 
     if node.diary:
         try:

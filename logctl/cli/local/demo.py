@@ -29,7 +29,7 @@ class DemoCluster:
     """Starts the process at once. `addresses` answer after `wait`; `on_progress` gets a line for each stage."""
 
     def __init__(self) -> None:
-        from logctl.engine.port_owner import free_port
+        from logctl.engine.network.port_owner import free_port
 
         self.folder = Path(tempfile.mkdtemp(prefix="logctl-demo-"))
         self.on_progress: Callable[[str], object] = lambda sentence: None

@@ -55,11 +55,11 @@ def _wait_for_end(stopped: threading.Event) -> None:
 def start_nodes(folder: Path, ports: Sequence[int], reading: int | None) -> list[NodeStart]:
     """Start a node at each port, and wait until all answer. `reading`: of a leash."""
     from logctl.cli.local.local_cluster import bring_up, prepare, start_of
-    from logctl.engine.config_file import ConfigFileEntry
-    from logctl.engine.ephemeral import SETTINGS
-    from logctl.engine.local_settings import new_layout
+    from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.engine.config.local_settings import new_layout
     from logctl.engine.node import new_cluster_id
-    from logctl.local_cluster import save_layout
+    from logctl.engine.process.ephemeral import SETTINGS
+    from logctl.local.local_cluster import save_layout
 
     layout = new_layout(folder, len(ports), 0, new_cluster_id())
     layout = layout._replace(

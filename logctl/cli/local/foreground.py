@@ -12,7 +12,6 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl import local
 from logctl.cli.local.starting import (
     DEFAULT_PORT,
     TLS_FOLDER,
@@ -25,17 +24,18 @@ from logctl.cli.local.starting import (
 )
 from logctl.errors import LogctlError, UsageError
 from logctl.folders import NoHome
-from logctl.start_options import StartOptions, save
+from logctl.local import local_nodes
+from logctl.local.start_options import StartOptions, save
 
 if TYPE_CHECKING:
-    from logctl.engine.config_file import ConfigFileEntry
+    from logctl.engine.config.config_file import ConfigFileEntry
 
 
 def run_up(folder: Path, asked: StartFlags) -> None:
     """Run a node on loopback with its data in `folder` until it is stopped; nothing if one runs there already.
 
     Where the folder is Apache Kafka's, its nodes."""
-    if local.engine_of(folder) == "apache":
+    if local_nodes.engine_of(folder) == "apache":
         from logctl.cli.local.apache_nodes import ApacheFlags, engine_for, run_nodes
 
         engine_for(folder, None, ApacheFlags())
@@ -45,7 +45,7 @@ def run_up(folder: Path, asked: StartFlags) -> None:
     if runs_already(folder, asked.port):
         return
     from logctl.engine.node import run
-    from logctl.engine.node_log import NodeLog
+    from logctl.engine.process.node_log import NodeLog
 
     entries = entries_of_one(folder, asked, chosen)
     prepare_secured(folder, entries)
@@ -78,13 +78,13 @@ def prepare_secured(folder: Path, entries: Sequence[ConfigFileEntry]) -> None:
 
 def entries_of_one(folder: Path, asked: StartFlags, chosen: StartChoice) -> list[ConfigFileEntry]:
     """The settings of the one node of a folder, at the port that is asked for, else where it was. Raises UsageError."""
-    from logctl.engine.lifecycle import local_entries
-    from logctl.engine.local_settings import with_client_listener
-    from logctl.engine.port_owner import refuse_taken
-    from logctl.engine.settings import Settings
+    from logctl.engine.config.local_settings import with_client_listener
+    from logctl.engine.config.settings import Settings
+    from logctl.engine.network.port_owner import refuse_taken
+    from logctl.engine.process.lifecycle import local_entries
 
     port = 0 if asked.port == 0 else chosen.options.port or DEFAULT_PORT
-    entries = with_client_listener(local_entries(local.log_dir_of(folder, 1), port) + chosen.entries(1))
+    entries = with_client_listener(local_entries(local_nodes.log_dir_of(folder, 1), port) + chosen.entries(1))
     Settings.of(entries)
     if "listeners" not in chosen.options.settings:
         refuse_taken(port)
@@ -105,8 +105,8 @@ def remember_port(folder: Path, options: StartOptions, addresses: Sequence[str])
 def run_ephemeral(port: int, settings: Sequence[str], log_format: str, until_eof: bool) -> None:
     """Run a node on loopback with temporary data; its address is the only line on stdout."""
     check_format(log_format)
-    from logctl.engine import ephemeral
     from logctl.engine.node import run
+    from logctl.engine.process import ephemeral
 
     given = given_settings(settings)
     sweep()
@@ -132,7 +132,7 @@ def _print_addresses(addresses: list[str]) -> None:
 
 def sweep() -> None:
     """Remove the folders of ephemeral nodes that were killed, and report it."""
-    from logctl.engine import ephemeral
+    from logctl.engine.process import ephemeral
 
     for path in ephemeral.sweep():
         print(f"removed {path}: an ephemeral node that was killed had left it", file=sys.stderr)
@@ -141,7 +141,7 @@ def sweep() -> None:
 def run_config(config: str, settings: Sequence[str], log_format: str, *, as_in_file: bool = False) -> None:
     """Run the node of a config file until it is stopped. `as_in_file`: an unknown name in `settings` is a warning."""
     check_format(log_format)
-    from logctl.engine.config_file import read_config
+    from logctl.engine.config.config_file import read_config
     from logctl.engine.node import run
 
     given = [entry._replace(from_file=as_in_file) for entry in given_settings(settings)]
@@ -151,7 +151,7 @@ def run_config(config: str, settings: Sequence[str], log_format: str, *, as_in_f
 def runs_already(folder: Path, port: int | None = None) -> bool:
     """Whether a node runs on that data, which is then reported. Raises UsageError when it is asked for at another
     port."""
-    running = [node for node in local.nodes_in(folder) if node.is_running]
+    running = [node for node in local_nodes.nodes_in(folder) if node.is_running]
     for node in running:
         where = f" at {', '.join(node.addresses)}" if node.addresses else ""
         if node.addresses:
@@ -211,7 +211,7 @@ def _quick_up(flags: Flags) -> int | None:
     if flags.until_eof:
         return None
     try:
-        folder = (Path(flags.data) if flags.data else local.data_home()).absolute()
+        folder = (Path(flags.data) if flags.data else local_nodes.data_home()).absolute()
     except NoHome:
         return None  # Typer reports it
     if (folder / "nodes.json").exists():

@@ -19,14 +19,14 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from logctl import local
 from logctl.cli.local.starting import DEFAULT_PORT, StartChoice, StartFlags, refuse_other_port
 from logctl.errors import Declined, OperationFailed, UsageError
-from logctl.start_options import StartOptions, load, save
+from logctl.local import local_nodes
+from logctl.local.start_options import StartOptions, load, save
 
 if TYPE_CHECKING:
-    from logctl.local import LocalNode
-    from logctl.local_cluster import ClusterLayout
+    from logctl.local.local_cluster import ClusterLayout
+    from logctl.local.local_nodes import LocalNode
 
 _OF_ONE_NODE: Final = ("log.dirs", "log.dir", "metadata.log.dir", "advertised.listeners", "broker.rack")
 """Settings that stay with the first node: two nodes cannot share them."""
@@ -34,8 +34,8 @@ _OF_ONE_NODE: Final = ("log.dirs", "log.dir", "metadata.log.dir", "advertised.li
 
 def single_node(folder: Path) -> LocalNode | None:
     """The node of a folder that holds a single one of the bundled engine."""
-    found = local.nodes_in(folder)
-    alone = len(found) == 1 and Path(found[0].log_dir) == local.log_dir_of(folder, 1) and found[0].node_id == 1
+    found = local_nodes.nodes_in(folder)
+    alone = len(found) == 1 and Path(found[0].log_dir) == local_nodes.log_dir_of(folder, 1) and found[0].node_id == 1
     return found[0] if alone else None
 
 
@@ -75,12 +75,12 @@ def _options_of_several(options: StartOptions) -> StartOptions:
 
 def refuse_lost_quorum(folder: Path, layout: ClusterLayout) -> None:
     """Raises OperationFailed when the directory of the only voter is gone: a new one would begin another cluster."""
-    from logctl.local_cluster import identity_of
+    from logctl.local.local_cluster import identity_of
 
     fixed = [member.node_id for member in layout.members if not member.joined]
-    if layout.growing and len(fixed) == 1 and identity_of(local.log_dir_of(folder, fixed[0])) is None:
+    if layout.growing and len(fixed) == 1 and identity_of(local_nodes.log_dir_of(folder, fixed[0])) is None:
         raise OperationFailed(
-            f"{local.log_dir_of(folder, fixed[0])} is gone, which holds the only copy of the cluster's metadata",
+            f"{local_nodes.log_dir_of(folder, fixed[0])} is gone, which holds the only copy of the cluster's metadata",
             "restore it from a backup, or begin anew in another --data folder",
         )
 
@@ -88,19 +88,19 @@ def refuse_lost_quorum(folder: Path, layout: ClusterLayout) -> None:
 def give_votes(folder: Path, wait_s: float) -> None:
     """Finish what was begun, while all nodes of the folder run: let three of them vote. Raises LogctlError."""
     from logctl.admin.access.secured_folder import admin_properties, is_secured
-    from logctl.admin.cluster.deadline import Deadline
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.nodes.join import wait_until_in
     from logctl.admin.nodes.quorum_growth import Candidate, GrowQuorum
     from logctl.cli.shell.change import ChangeFlags, change
-    from logctl.local_cluster import load_layout, save_layout
+    from logctl.client.deadline import Deadline
+    from logctl.local.local_cluster import load_layout, save_layout
 
     layout = load_layout(folder)
     if layout is None or not layout.growing:
         return
     candidates = []
     for member in layout.members:
-        identity = local.read_properties(local.log_dir_of(folder, member.node_id) / "meta.properties")
+        identity = local_nodes.read_properties(local_nodes.log_dir_of(folder, member.node_id) / "meta.properties")
         if member.votes:
             heard = (f"CONTROLLER://127.0.0.1:{member.inner_port}",)
             candidates.append(Candidate(member.node_id, identity["directory.id"], heard))

@@ -14,7 +14,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl import local
 from logctl.cli.local import growth
 from logctl.cli.local.secure import first_users
 from logctl.cli.local.starting import (
@@ -31,13 +30,14 @@ from logctl.cli.local.starting import (
 )
 from logctl.cli.shell.output import note
 from logctl.errors import DeadlineExceeded, UsageError
-from logctl.start_options import remembered_if_started
+from logctl.local import local_nodes
+from logctl.local.start_options import remembered_if_started
 
 if TYPE_CHECKING:
     from logctl.admin.access.users import Secret
-    from logctl.engine.config_file import ConfigFileEntry
-    from logctl.engine.lifecycle import Detached
-    from logctl.local_cluster import ClusterLayout, LayoutMember
+    from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.engine.process.lifecycle import Detached
+    from logctl.local.local_cluster import ClusterLayout, LayoutMember
 
 
 _VOTERS: Final = 3
@@ -54,14 +54,14 @@ class NodeStart(NamedTuple):
     """Those that the metadata log is to name from its beginning, while the cluster has not begun."""
 
     @property
-    def node(self) -> local.LocalNode:
-        return local.describe(self.log_dir)
+    def node(self) -> local_nodes.LocalNode:
+        return local_nodes.describe(self.log_dir)
 
 
 def start(folder: Path, count: int | None, asked: StartFlags, wait_s: float, *, detach: bool) -> None:
     """Start what does not run yet of the folder's nodes, and wait for them unless --detach is given."""
-    from logctl.engine.local_settings import at_port, with_free_ports
-    from logctl.local_cluster import load_layout
+    from logctl.engine.config.local_settings import at_port, with_free_ports
+    from logctl.local.local_cluster import load_layout
 
     chosen = choose(folder, asked)
     there = load_layout(folder)
@@ -71,7 +71,7 @@ def start(folder: Path, count: int | None, asked: StartFlags, wait_s: float, *, 
         return
     layout = _layout(folder, there, count, DEFAULT_PORT if asked.port is None else asked.port)
     growth.refuse_lost_quorum(folder, layout)
-    running = [node for node in local.nodes_in(folder) if node.is_running]
+    running = [node for node in local_nodes.nodes_in(folder) if node.is_running]
     if running:
         refuse_other_port(folder, asked.port, layout.members[0].port)
     elif there is not None and asked.port is not None:
@@ -87,7 +87,7 @@ def start(folder: Path, count: int | None, asked: StartFlags, wait_s: float, *, 
 
 def _start_beside(
     folder: Path,
-    single: local.LocalNode,
+    single: local_nodes.LocalNode,
     count: int,
     asked: StartFlags,
     chosen: StartChoice,
@@ -96,7 +96,7 @@ def _start_beside(
     detach: bool,
 ) -> None:
     """Start more nodes beside the only one of a folder, which is started anew to be reached by them."""
-    from logctl.engine.local_settings import single_node_layout, with_free_ports
+    from logctl.engine.config.local_settings import single_node_layout, with_free_ports
 
     port, chosen = growth.options_of_first(folder, single, asked, chosen)
     layout = _grown(single_node_layout(single.cluster_id, port), count)
@@ -113,15 +113,15 @@ def _start_beside(
 
 def start_member(folder: Path, node_id: int, asked: StartFlags, wait_s: float, *, detach: bool) -> None:
     """Start one node of a folder of several, as the others were started."""
-    from logctl.engine.local_settings import with_free_ports
-    from logctl.local_cluster import load_layout
+    from logctl.engine.config.local_settings import with_free_ports
+    from logctl.local.local_cluster import load_layout
 
     layout = load_layout(folder)
     assert layout is not None
     ids = [member.node_id for member in layout.members]
     if node_id not in ids:
         raise no_such_node(folder, node_id, ids)
-    if local.describe(local.log_dir_of(folder, node_id)).is_running:
+    if local_nodes.describe(local_nodes.log_dir_of(folder, node_id)).is_running:
         note(f"node {node_id} runs already")
         return
     layout = with_free_ports(layout, [one for one in ids if one != node_id])
@@ -139,7 +139,7 @@ def _start_members(
     detach: bool,
 ) -> None:
     """Start these nodes of the layout, whose ports are free."""
-    from logctl.local_cluster import load_layout, save_layout
+    from logctl.local.local_cluster import load_layout, save_layout
 
     left = [member for member in layout.members if member.node_id in node_ids]
     if not left:
@@ -180,17 +180,17 @@ def _start_members(
 
 def start_of(folder: Path, layout: ClusterLayout, member: LayoutMember, given: Sequence[ConfigFileEntry]) -> NodeStart:
     """How a node of a folder is started. Raises UsageError for settings that cannot be."""
-    from logctl.engine.local_settings import check
+    from logctl.engine.config.local_settings import check
 
     settings = check(folder, layout, member, given)
-    log_dir = local.log_dir_of(folder, member.node_id)
+    log_dir = local_nodes.log_dir_of(folder, member.node_id)
     first_voters = layout.first_voters if member.directory_id else ""
     return NodeStart(member.node_id, settings, log_dir, folder / f"{log_dir.name}.log", first_voters)
 
 
 def _layout(folder: Path, layout: ClusterLayout | None, count: int | None, port: int) -> ClusterLayout:
     """The nodes of the folder, laid for a new one, with more where more are asked for."""
-    from logctl.engine.local_settings import check_count, new_layout
+    from logctl.engine.config.local_settings import check_count, new_layout
 
     if layout is None:
         from logctl.engine.node import new_cluster_id
@@ -202,14 +202,14 @@ def _layout(folder: Path, layout: ClusterLayout | None, count: int | None, port:
         last = layout.members[-1].node_id
         raise UsageError(
             f"the folder {folder} holds {have} nodes, and --nodes {count} would leave some out with the data they hold",
-            f"take them out one by one: `logctl node decommission {last} --drain{local.data_flag(folder)}`",
+            f"take them out one by one: `logctl node decommission {last} --drain{local_nodes.data_flag(folder)}`",
         )
     return layout if count is None else _grown(layout, count)
 
 
 def _grown(layout: ClusterLayout, count: int) -> ClusterLayout:
     """More nodes join without a vote. They get one while fewer than three nodes vote, or later when a voter leaves."""
-    from logctl.engine.local_settings import check_count, new_member
+    from logctl.engine.config.local_settings import check_count, new_member
 
     check_count(count)
     if len(layout.members) < min(count, _VOTERS):
@@ -244,7 +244,7 @@ def prepare(starts: Sequence[NodeStart], cluster_id: str, users: Mapping[str, Se
 def bring_up(starts: Sequence[NodeStart], log_format: str, wait_s: float, reading: int | None) -> None:
     """Start these nodes at once; none is ready before a majority is there. `reading`: of a leash. When one fails, all
     are stopped; when time runs out, those in the background go on."""
-    from logctl.engine.lifecycle import start_detached
+    from logctl.engine.process.lifecycle import start_detached
 
     begun = time.monotonic()
     started: dict[int, Detached] = {}
@@ -267,9 +267,9 @@ def bring_up(starts: Sequence[NodeStart], log_format: str, wait_s: float, readin
 
 
 def _is_new(folder: Path, member: LayoutMember) -> bool:
-    from logctl.local_cluster import identity_of
+    from logctl.local.local_cluster import identity_of
 
-    return identity_of(local.log_dir_of(folder, member.node_id)) is None
+    return identity_of(local_nodes.log_dir_of(folder, member.node_id)) is None
 
 
 def stay(starts: Sequence[NodeStart]) -> None:
@@ -290,16 +290,16 @@ def _handle(number: int, asked: list[int]) -> Callable[[], object]:
     return lambda: signal.signal(number, before)
 
 
-def _running(starts: Sequence[NodeStart]) -> list[local.LocalNode]:
+def _running(starts: Sequence[NodeStart]) -> list[local_nodes.LocalNode]:
     nodes = [one.node for one in starts]
     return [node for node in nodes if node.is_running]
 
 
-def stop_together(nodes: Sequence[local.LocalNode], wait_s: float) -> None:
+def stop_together(nodes: Sequence[local_nodes.LocalNode], wait_s: float) -> None:
     """Ask all of them to stop, then wait for each: one after the other the last would wait for a majority in vain."""
     begun = time.monotonic()
     for node in nodes:
-        local.ask_to_stop(node)
+        local_nodes.ask_to_stop(node)
     for node in nodes:
-        local.wait_for_end(node, wait_s)
+        local_nodes.wait_for_end(node, wait_s)
         note(f"node {node.node_id} (process {node.pid}) stopped in {time.monotonic() - begun:.1f} s")

@@ -19,12 +19,10 @@ from random import randrange
 from secrets import token_hex
 from typing import Any, Final, NamedTuple
 
-from logctl import local
 from logctl.admin.access.users import AlterUser, CreateUser, Credential, Secret, list_users
 from logctl.admin.changes.operation import Operation
 from logctl.admin.changes.runner import Answer, plan_change
 from logctl.admin.changes.snapshot import Snapshot, Wants, observe
-from logctl.admin.cluster.deadline import Backoff, Deadline
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.admin.playbooks.model import ChangeAct, LoopAct, Playbook, PlaybookStep
 from logctl.admin.playbooks.planning import PlaybookPlanner
@@ -37,7 +35,9 @@ from logctl.cli.local.rehearsal_keeper import NODES
 from logctl.cli.local.rehearsed_machines import RehearsedMachines, known_hosts_of
 from logctl.cli.shell.output import Format, note
 from logctl.cli.shell.playbook_run import PlaybookAccount
+from logctl.client.deadline import Backoff, Deadline
 from logctl.errors import DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
+from logctl.local import local_nodes
 
 LARGEST: Final = 9
 _START_TIMEOUT_S: Final = 120.0
@@ -72,7 +72,7 @@ class RehearsedCluster(NamedTuple):
 
     def suffer(self, fault: RehearsedFault) -> str:
         """Apply the fault; returns what was done."""
-        node = local.describe(local.log_dir_of(self.folder, fault.node_id))
+        node = local_nodes.describe(local_nodes.log_dir_of(self.folder, fault.node_id))
         if fault.action == "start":
             from logctl.admin.nodes.restart import start_node
 
@@ -136,11 +136,11 @@ def _passing_folder() -> Iterator[Path]:
 def _start(folder: Path, seen: Snapshot, reading: int | None) -> str:
     """Start a node for each broker; answers their addresses."""
     from logctl.cli.local.local_cluster import bring_up, prepare, start_of
-    from logctl.engine.config_file import ConfigFileEntry
-    from logctl.engine.ephemeral import SETTINGS
-    from logctl.engine.local_settings import new_layout
+    from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.engine.config.local_settings import new_layout
     from logctl.engine.node import new_cluster_id
-    from logctl.local_cluster import save_layout
+    from logctl.engine.process.ephemeral import SETTINGS
+    from logctl.local.local_cluster import save_layout
 
     ids = sorted(seen.brokers)
     note(f"the cluster is played by {counted(len(ids), 'node')} in {folder.parent}")
@@ -165,7 +165,7 @@ def _start(folder: Path, seen: Snapshot, reading: int | None) -> str:
 def _first_port(count: int) -> int:
     """So many ports from this one on are free. They, and those of the quorum above them, are below the range that the
     kernel gives to connections, which would take one before its node has started."""
-    from logctl.engine.port_owner import free_port
+    from logctl.engine.network.port_owner import free_port
 
     while True:
         first = randrange(*_PORTS)

@@ -15,7 +15,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from logctl import local
+from logctl.local import local_nodes
 
 NODES: Final = "nodes"
 _PAUSE_S: Final = 0.05
@@ -38,7 +38,7 @@ def main(folder: Path) -> None:
 
 
 def _remove(folder: Path) -> None:
-    for node in local.nodes_in(folder / NODES):
+    for node in local_nodes.nodes_in(folder / NODES):
         if node.pid is not None and node.pid > 0:
             with suppress(ProcessLookupError):
                 os.kill(node.pid, signal.SIGKILL)

@@ -7,13 +7,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from logctl import local
 from logctl.admin.contexts.inventory import RemoteHost, inventory, select
 from logctl.admin.nodes.restart import start_node
 from logctl.admin.playbooks.remote_nodes import HostAnswer, RemoteWork
 from logctl.admin.playbooks.this_machine import THIS_MACHINE
 from logctl.cli.shell.output import note
 from logctl.errors import UsageError
+from logctl.local import local_nodes
 
 _START_TIMEOUT_S: Final = 120.0
 
@@ -46,9 +46,9 @@ class RehearsedMachines:
         host = self._hosts[select(self._hosts, [name])[0]]
         if host.node_id is None:
             raise UsageError(f"the inventory has no node id for {host.name}", "add its node_id")
-        node = local.describe(local.log_dir_of(self._folder, host.node_id))
+        node = local_nodes.describe(local_nodes.log_dir_of(self._folder, host.node_id))
         if action != "start" and node.is_running:
-            local.stop(node, _START_TIMEOUT_S)
+            local_nodes.stop(node, _START_TIMEOUT_S)
         if action != "stop":
             start_node(self._folder, host.node_id, _START_TIMEOUT_S)
 

@@ -9,12 +9,12 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from logctl import local
 from logctl.admin.access.secured_folder import admin_properties, is_secured, make_files, save_context, secured_settings
 from logctl.cli.local.starting import StartFlags, given_settings
 from logctl.cli.shell.output import note, warn
 from logctl.errors import Declined, UsageError
-from logctl.start_options import load
+from logctl.local import local_nodes
+from logctl.local.start_options import load
 
 if TYPE_CHECKING:
     from logctl.admin.access.users import Secret
@@ -25,7 +25,7 @@ def secured(folder: Path, asked: StartFlags) -> StartFlags:
     LogctlError."""
     if is_secured(folder):
         return asked
-    if local.nodes_in(folder) and not admin_properties(folder).exists():
+    if local_nodes.nodes_in(folder) and not admin_properties(folder).exists():
         raise UsageError(
             f"the nodes of {folder} were started without --secure, and clients may use them as they are",
             "start with a new --data folder, or secure them while they run: `logctl node secure --help`",

@@ -11,12 +11,12 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl import local, start_options
 from logctl.errors import OperationFailed, UsageError
-from logctl.start_options import StartOptions
+from logctl.local import local_nodes, start_options
+from logctl.local.start_options import StartOptions
 
 if TYPE_CHECKING:
-    from logctl.engine.config_file import ConfigFileEntry
+    from logctl.engine.config.config_file import ConfigFileEntry
 
 DEFAULT_PORT: Final = 9092
 TLS_FOLDER: Final = "tls"
@@ -49,7 +49,7 @@ class StartChoice(NamedTuple):
 
     def entries(self, node_id: int) -> list[ConfigFileEntry]:
         """The settings of one node, each with the place to name when it is wrong."""
-        from logctl.engine.config_file import ConfigFileEntry
+        from logctl.engine.config.config_file import ConfigFileEntry
 
         return [
             ConfigFileEntry(
@@ -83,11 +83,11 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
     before = start_options.load(folder)
     after = before.without(asked.unset).with_settings(given)
     after = after._replace(log_format=asked.log_format or before.log_format, heap=asked.heap or before.heap)
-    running = [node for node in local.nodes_in(folder) if node.is_running]
+    running = [node for node in local_nodes.nodes_in(folder) if node.is_running]
     if running and after != before and (folder / start_options.FILE).exists():
         raise UsageError(
             f"node {running[0].node_id} runs, and was started with other options: {_differences(before, after)}",
-            f"leave them out, or stop all nodes first: `logctl down{local.data_flag(folder)}`",
+            f"leave them out, or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
         )
     if (folder / TLS_FOLDER).exists():
         from logctl.admin.access.secured_folder import is_secured, make_private
@@ -120,7 +120,7 @@ def refuse_other_port(folder: Path, port: int | None, now: int) -> None:
     if port and port != now:
         raise UsageError(
             f"the nodes of {folder} listen from port {now} on, and --port {port} cannot move them while they run",
-            f"leave out --port, or stop them first: `logctl down{local.data_flag(folder)}`",
+            f"leave out --port, or stop them first: `logctl down{local_nodes.data_flag(folder)}`",
         )
 
 
@@ -137,7 +137,7 @@ def check_format(log_format: str | None) -> None:
 def given_settings(settings: Sequence[str]) -> list[ConfigFileEntry]:
     """`-c name=value` as entries; 7d or 10GiB as plain numbers."""
     from logctl.admin.configs.amounts import plain_setting
-    from logctl.engine.config_file import ConfigFileEntry
+    from logctl.engine.config.config_file import ConfigFileEntry
 
     entries = []
     for text in settings:
@@ -156,7 +156,7 @@ def next_steps(folder: Path, addresses: Sequence[str]) -> str:
         from logctl.cli.local.secure import way_in
 
         where = way_in(folder, addresses) or where
-    return f"next: logctl topic create NAME {where}; stop with `logctl down{local.data_flag(folder)}`"
+    return f"next: logctl topic create NAME {where}; stop with `logctl down{local_nodes.data_flag(folder)}`"
 
 
 class StartProgress:

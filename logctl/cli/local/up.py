@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from logctl import local
 from logctl.admin.durations import parse_timeout_s
 from logctl.cli.local.foreground import (
     entries_of_one,
@@ -33,12 +32,13 @@ from logctl.cli.local.starting import (
 )
 from logctl.cli.shell.output import note, write
 from logctl.errors import Declined, OperationFailed, UsageError
-from logctl.start_options import remembered_if_started
+from logctl.local import local_nodes
+from logctl.local.start_options import remembered_if_started
 
 if TYPE_CHECKING:
     from logctl.cli.local.apache_nodes import ApacheFlags
-    from logctl.engine.config_file import ConfigFileEntry
-    from logctl.engine.ephemeral import Scratch
+    from logctl.engine.config.config_file import ConfigFileEntry
+    from logctl.engine.process.ephemeral import Scratch
 
 Data = Annotated[
     Path | None,
@@ -147,7 +147,7 @@ def up(
     if secure and engine == "apache":
         raise UsageError("--secure is for the bundled engine")
     if settings and not insecure:
-        confirm_open_listeners(None if ephemeral else data or local.data_home(), settings)
+        confirm_open_listeners(None if ephemeral else data or local_nodes.data_home(), settings)
     if ephemeral:
         if engine not in (None, "logctl") or flags.given():
             raise UsageError("--ephemeral is for the bundled engine", "leave out --engine and what belongs to it")
@@ -157,7 +157,7 @@ def up(
         _up_ephemeral(data, at, detach, settings or (), log_format or "text", wait_s, until_eof)
         return
     asked = StartFlags(port, settings or (), unset or (), log_format, heap)
-    _up_in((data or local.data_home()).absolute(), asked, detach, wait_s, engine, flags, secure=secure)
+    _up_in((data or local_nodes.data_home()).absolute(), asked, detach, wait_s, engine, flags, secure=secure)
 
 
 def _up_in(
@@ -198,15 +198,15 @@ def several(folder: Path, count: int | None) -> bool:
 
 def start_one_detached(folder: Path, asked: StartFlags, wait_s: float) -> None:
     """Start the one node of a folder in the background, unless it runs, and return when it answers."""
-    from logctl.engine import lifecycle
-    from logctl.engine.local_settings import check_log_dirs
-    from logctl.engine.settings import Settings
+    from logctl.engine.config.local_settings import check_log_dirs
+    from logctl.engine.config.settings import Settings
+    from logctl.engine.process import lifecycle
 
     chosen = choose(folder, asked)
     if runs_already(folder, asked.port):
         return
     entries = entries_of_one(folder, asked, chosen)
-    log_dir = local.log_dir_of(folder, 1)
+    log_dir = local_nodes.log_dir_of(folder, 1)
     settings = Settings.of(entries)
     check_log_dirs(settings, log_dir)
     has_tls = (settings.listeners or settings.controller_listeners)[0].protocol.endswith("SSL")
@@ -222,7 +222,7 @@ def start_one_detached(folder: Path, asked: StartFlags, wait_s: float) -> None:
                 patience.show(entry["message"])
         finally:
             patience.clear()
-        node = local.describe(log_dir)
+        node = local_nodes.describe(log_dir)
         if not node.addresses or not lifecycle.answers(node.addresses[0], wait_s, has_tls=has_tls):
             started.end(signal.SIGTERM)
             raise OperationFailed("the node did not answer after its start, and was stopped", f"see {log_dir}.log")
@@ -246,9 +246,9 @@ def _up_ephemeral(
         run_ephemeral(port, settings, log_format, until_eof)
         return
     check_format(log_format)
-    from logctl.engine.ephemeral import Scratch, entries
-    from logctl.engine.local_settings import check_log_dirs
-    from logctl.engine.settings import Settings
+    from logctl.engine.config.local_settings import check_log_dirs
+    from logctl.engine.config.settings import Settings
+    from logctl.engine.process.ephemeral import Scratch, entries
 
     given = given_settings(settings)
     sweep()
@@ -265,7 +265,7 @@ def _up_ephemeral(
 
 def _wait_for_ephemeral(scratch: Scratch, wanted: Sequence[ConfigFileEntry], log_format: str, wait_s: float) -> None:
     """Start it, and print its address when it is ready. A node that does not start in time is ended."""
-    from logctl.engine.lifecycle import start_detached
+    from logctl.engine.process.lifecycle import start_detached
 
     started = start_detached(wanted, scratch.diary, log_format, scratch=scratch)
     try:
@@ -274,9 +274,9 @@ def _wait_for_ephemeral(scratch: Scratch, wanted: Sequence[ConfigFileEntry], log
     except BaseException:
         started.end(signal.SIGKILL)
         raise
-    node = local.describe(scratch.log_dir)
+    node = local_nodes.describe(scratch.log_dir)
     write(f"{','.join(node.addresses)}\n")
-    note(f"stop it with `logctl down{local.data_flag(scratch.path)}` (process {node.pid}); its data goes with it")
+    note(f"stop it with `logctl down{local_nodes.data_flag(scratch.path)}` (process {node.pid}); its data goes with it")
 
 
 def down(
@@ -290,8 +290,8 @@ def down(
       logctl down
     """
     wait_s = parse_timeout_s(timeout)
-    folder = (data or local.data_home()).absolute()
-    running = [node for node in local.nodes_in(folder) if node.is_running]
+    folder = (data or local_nodes.data_home()).absolute()
+    running = [node for node in local_nodes.nodes_in(folder) if node.is_running]
     if not running:
         note(f"nothing is running in {folder}")
         return
@@ -301,7 +301,7 @@ def down(
     stop_all(running, wait_s)
 
 
-def stop_all(running: Sequence[local.LocalNode], wait_s: float) -> None:
+def stop_all(running: Sequence[local_nodes.LocalNode], wait_s: float) -> None:
     """Stop these nodes in order, each by the rules of its engine, and report it."""
     apache = [node for node in running if node.engine == "apache"]
     if apache:

@@ -26,7 +26,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
 import typer
 
-from logctl import local, local_cluster, start_options
 from logctl.cli.local.local_cluster import NodeStart, bring_up, leash, prepare, start_of, stay
 from logctl.cli.local.starting import StartChoice, check_format, given_settings
 from logctl.cli.local.up import Data, LogFormat, Settings
@@ -34,11 +33,12 @@ from logctl.cli.shell.command import talking
 from logctl.cli.shell.output import note
 from logctl.errors import Declined, OperationFailed, UsageError
 from logctl.files.properties import escaped
+from logctl.local import local_cluster, local_nodes, start_options
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.join import JoinInfo
-    from logctl.engine.config_file import ConfigFileEntry
+    from logctl.engine.config.config_file import ConfigFileEntry
 
 _PLACE: Final = "logctl node join"
 _BOOTSTRAP_SERVERS: Final = "controller.quorum.bootstrap.servers"
@@ -96,7 +96,7 @@ def join_command(
         welcome.refuse_fixed_voters()
     form = log_format or "text"
     if directory is None:
-        folder = (data or local.data_home()).absolute()
+        folder = (data or local_nodes.data_home()).absolute()
         form = log_format or start_options.load(folder).log_format or "text"
         one = _in_folder(folder, asked, welcome)
     elif data is not None:
@@ -128,7 +128,7 @@ class _Asked(NamedTuple):
 
 def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
     """A node of the folder: the one whose joining was interrupted, or a new one. Raises UsageError."""
-    from logctl.engine.local_settings import new_member
+    from logctl.engine.config.local_settings import new_member
 
     layout = local_cluster.load_layout(folder)
     if layout is None:
@@ -179,8 +179,8 @@ def _unfinished(
 
 def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Session) -> NodeStart:
     """A node in that directory, with its settings in a file beside it. Raises UsageError and Declined."""
-    from logctl.engine.config_file import ConfigFileEntry, read_config
-    from logctl.engine.settings import Settings
+    from logctl.engine.config.config_file import ConfigFileEntry, read_config
+    from logctl.engine.config.settings import Settings
 
     identity = local_cluster.identity_of(log_dir)
     node_id = asked.node_id if identity is None else identity["node_id"]
@@ -230,7 +230,7 @@ def _listeners(given: Sequence[str], voter: bool, controllers: str) -> dict[str,
 
 def _defaults(session: Session, asked: _Asked, welcome: JoinInfo) -> list[str]:
     """Listeners at the address by which this machine reaches the cluster."""
-    from logctl.engine.settings import LOOPBACK
+    from logctl.engine.config.settings import LOOPBACK
 
     if session.approach.protocol != "PLAINTEXT" and not any(entry.name == _PROTOCOLS for entry in asked.given):
         raise UsageError(
@@ -241,7 +241,7 @@ def _defaults(session: Session, asked: _Asked, welcome: JoinInfo) -> list[str]:
     host = _own_address(address.host, address.port)
     outer, inner = _PORT, _PORT + _INNER_ABOVE
     if host in LOOPBACK:
-        from logctl.engine.port_owner import free_port
+        from logctl.engine.network.port_owner import free_port
 
         outer = free_port(outer)
         inner = free_port(min(outer + _INNER_ABOVE, 65535))
@@ -266,7 +266,7 @@ def _write(config: Path, settings: Mapping[str, str]) -> None:
     text = "".join(f"{name}={escaped(value)}\n" for name, value in settings.items())
     try:
         config.parent.mkdir(parents=True, exist_ok=True)
-        local.write_private(config, text)
+        local_nodes.write_private(config, text)
     except OSError as error:
         raise OperationFailed(f"{config} cannot be written: {error.strerror}", "name another --directory") from error
     note(f"its settings are in {config}; later: `logctl node start --config {config}`")
@@ -298,16 +298,16 @@ def _refuse_other_cluster(place: str, cluster_id: str, welcome: JoinInfo) -> Non
 
 def _arrive(session: Session, one: NodeStart, voter: bool) -> None:
     """Until it is in, and has its vote."""
-    from logctl.admin.cluster.deadline import Deadline
     from logctl.admin.nodes.join import wait_until_in
     from logctl.admin.nodes.voters import AddVoter
     from logctl.cli.shell.change import ChangeFlags, change
+    from logctl.client.deadline import Deadline
 
     wait_until_in(session.cluster, one.node_id, Deadline(session.timeout_s))
     note(f"node {one.node_id} is in the cluster and has caught up")
     if voter:
         heard = tuple(_controller_listeners(one))
-        own = local.read_properties(one.log_dir / "meta.properties").get("directory.id")
+        own = local_nodes.read_properties(one.log_dir / "meta.properties").get("directory.id")
         change(session.renewed(), AddVoter(one.node_id, heard, own), ChangeFlags(yes=True, command="logctl node join"))
 
 

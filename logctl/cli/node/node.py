@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Annotated, TypedDict
 
 import typer
 
-from logctl import local
 from logctl.admin.durations import parse_timeout_s
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain, size
 from logctl.admin.listings.listing import Listing, View
@@ -38,7 +37,8 @@ from logctl.cli.shell.command import telling
 from logctl.cli.shell.output import note
 from logctl.cli.shell.registered import add_changes
 from logctl.errors import Declined, UsageError
-from logctl.start_options import StartOptions, load, save
+from logctl.local import local_nodes
+from logctl.local.start_options import StartOptions, load, save
 
 if TYPE_CHECKING:
     from logctl.cli.local.apache_nodes import ApacheFlags
@@ -96,7 +96,7 @@ def start(
                 "a node of a data folder is started as the others of the folder were",
                 "-c, --engine, --heap and the version are for `logctl up`, or for a node with --config",
             )
-        folder = (data or local.data_home()).absolute()
+        folder = (data or local_nodes.data_home()).absolute()
         _start_one(folder, node, StartFlags(log_format=log_format), detach, parse_timeout_s(timeout))
     elif detach:
         raise UsageError("--detach goes with the id of a node", "a service manager wants the node in the foreground")
@@ -121,8 +121,8 @@ def _start_one(folder: Path, node_id: int, asked: StartFlags, detach: bool, wait
     from logctl.cli.local import apache_nodes
     from logctl.cli.local import local_cluster as several_nodes
 
-    known = [node.node_id for node in local.nodes_in(folder)]
-    if local.engine_of(folder) == "apache":
+    known = [node.node_id for node in local_nodes.nodes_in(folder)]
+    if local_nodes.engine_of(folder) == "apache":
         apache_nodes.start_member(folder, node_id, asked, detach, wait_s)
     elif several(folder, None):
         several_nodes.start_member(folder, node_id, asked, wait_s, detach=detach)
@@ -149,8 +149,8 @@ def stop(
       logctl node stop 2
     """
     wait_s = parse_timeout_s(timeout)
-    folder = (data or local.data_home()).absolute()
-    known = {node.node_id: node for node in local.nodes_in(folder)}
+    folder = (data or local_nodes.data_home()).absolute()
+    known = {node.node_id: node for node in local_nodes.nodes_in(folder)}
     strangers = [node_id for node_id in nodes if node_id not in known]
     if strangers:
         raise no_such_node(folder, strangers[0], list(known))
@@ -238,9 +238,9 @@ def _format_bundled(
 ) -> None:
     from logctl.admin.access.first_users import from_flags
     from logctl.cli.shell.prompts import ask_unseen
-    from logctl.engine.config_file import read_config
-    from logctl.engine.lifecycle import local_entries
+    from logctl.engine.config.config_file import read_config
     from logctl.engine.node import format_node
+    from logctl.engine.process.lifecycle import local_entries
 
     if data is None:
         chosen = None
@@ -248,7 +248,7 @@ def _format_bundled(
     else:
         chosen = choose(data.absolute(), StartFlags(port, settings or ()))
         at = chosen.options.port or DEFAULT_PORT
-        entries = local_entries(local.log_dir_of(data.absolute(), 1), at) + chosen.entries(1)
+        entries = local_entries(local_nodes.log_dir_of(data.absolute(), 1), at) + chosen.entries(1)
     for sentence in format_node(entries, cluster_id, voters, from_flags(users, ask_unseen)):
         note(sentence)
     if data is not None and chosen is not None:
@@ -310,8 +310,8 @@ def status(session: None, data: Data = None) -> View:
     Example:
       logctl node status -o json
     """
-    folder = (data or local.data_home()).absolute()
-    nodes = local.nodes_in(folder)
+    folder = (data or local_nodes.data_home()).absolute()
+    nodes = local_nodes.nodes_in(folder)
     if not nodes:
         note(f"there is no node in {folder}")
     options, version = load(folder), _kafka_version(folder)
@@ -323,7 +323,7 @@ def status(session: None, data: Data = None) -> View:
 
 
 def _kafka_version(folder: Path) -> str | None:
-    if local.engine_of(folder) != "apache":
+    if local_nodes.engine_of(folder) != "apache":
         return None
     from logctl.engine.apache import layout
 
@@ -331,13 +331,13 @@ def _kafka_version(folder: Path) -> str | None:
     return before.version if before else None
 
 
-def _item(node: local.LocalNode, options: StartOptions, kafka_version: str | None) -> LocalNodeItem:
+def _item(node: local_nodes.LocalNode, options: StartOptions, kafka_version: str | None) -> LocalNodeItem:
     node = _as_it_is(node)
     item: LocalNodeItem = {
         "name": f"node-{node.node_id}",
         **asdict(node),  # type: ignore[typeddict-item]  # the same fields, as a test of the schema sees
-        "metadata_end": local.metadata_end(node),
-        "memory_bytes": None if node.pid is None else local.memory_bytes(node.pid),
+        "metadata_end": local_nodes.metadata_end(node),
+        "memory_bytes": None if node.pid is None else local_nodes.memory_bytes(node.pid),
         "reason": _reason(node),
         "settings": options.shown(node.node_id),
         "heap": options.heap if node.engine == "apache" else None,
@@ -346,16 +346,16 @@ def _item(node: local.LocalNode, options: StartOptions, kafka_version: str | Non
     return item
 
 
-def _as_it_is(node: local.LocalNode) -> local.LocalNode:
+def _as_it_is(node: local_nodes.LocalNode) -> local_nodes.LocalNode:
     """A node of Apache Kafka whose starting process has ended counts as starting until it answers a request."""
     if node.engine != "apache" or node.state != "starting" or not node.addresses:
         return node
-    from logctl.engine.lifecycle import answers
+    from logctl.engine.process.lifecycle import answers
 
     return replace(node, state="running") if answers(node.addresses[0], 1.0) else node
 
 
-def _reason(node: local.LocalNode) -> str | None:
+def _reason(node: local_nodes.LocalNode) -> str | None:
     if node.engine != "apache" or node.state != "died":
         return None
     from logctl.engine.apache.cluster import failure_of

@@ -179,8 +179,8 @@ def _options(
     follow: bool,
     idle: str | None,
 ) -> ConsumeOptions:
-    from logctl.admin.cluster.positions import END, parse_position
     from logctl.admin.records.consumer import ConsumeOptions
+    from logctl.client.positions import END, parse_position
 
     if at_most is not None and at_most < 0:
         raise UsageError(f"-n {at_most}: must be 0 or more")

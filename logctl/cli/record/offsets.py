@@ -18,9 +18,9 @@ from logctl.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from logctl.admin.cluster.positions import Place
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.offsets import LogOffsets
+    from logctl.client.positions import Place
 
 
 class PartitionOffsets(TypedDict):

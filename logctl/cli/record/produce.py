@@ -159,6 +159,6 @@ def _parse_header(text: str) -> tuple[str, bytes | None]:
 
 
 def _timestamp_ms(text: str) -> int:
-    from logctl.admin.cluster.positions import parse_time_ms
+    from logctl.client.positions import parse_time_ms
 
     return parse_time_ms(f"@{text}" if text.isdigit() else text)

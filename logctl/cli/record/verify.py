@@ -20,12 +20,12 @@ from logctl.cli.shell.exits import Exit
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
-    from logctl.admin.cluster.positions import Place
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.batch_reader import BatchReader
     from logctl.admin.records.consumer import ConsumeOptions
     from logctl.admin.records.sent import SentResult
     from logctl.admin.records.verify import PartitionCheck
+    from logctl.client.positions import Place
 
 
 class FoundFinding(TypedDict):
@@ -122,9 +122,9 @@ def verify_command(
     Example:
       logctl record verify orders --from -100000
     """
-    from logctl.admin.cluster.positions import END, parse_position
     from logctl.admin.records.batch_reader import BatchReader
     from logctl.admin.records.consumer import ConsumeOptions
+    from logctl.client.positions import END, parse_position
 
     chosen = tuple(dict.fromkeys(partitions)) if partitions else None
     until = END if stop is None else parse_position(stop)

@@ -273,7 +273,7 @@ def _target(common: dict[str, Any], data: Path | str | None = None) -> ClusterTa
 
     bootstrap = common["bootstrap"]
     if data is not None and not (bootstrap or common["context"] or common["command_config"] or common["properties"]):
-        from logctl.local import addresses_in
+        from logctl.local.local_nodes import addresses_in
 
         bootstrap = ",".join(addresses_in(Path(data).absolute()))
         if not bootstrap:

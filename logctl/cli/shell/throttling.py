@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from logctl.admin.cluster.link import Address
 from logctl.admin.listings.units import duration_text
 from logctl.cli.shell import output
+from logctl.client.link import Address
 
 
 def announcer(

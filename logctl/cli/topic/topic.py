@@ -1,4 +1,4 @@
-"""logctl topic: list, describe, size; what changes topics is registered in `admin/changes/catalogue`.
+"""logctl topic: list, describe, size; what changes topics is registered in `admin/catalogue`.
 
 What a command works with is imported when it runs: its help and its usage errors cost nothing but Typer.
 """

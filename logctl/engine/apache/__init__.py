@@ -29,7 +29,7 @@ from logctl.engine.apache.parts import (
 )
 from logctl.engine.apache.reasons import decisive_line
 from logctl.engine.apache.scripts import ToolResult, run_tool
-from logctl.engine.lifecycle import answers
+from logctl.engine.process.lifecycle import answers
 
 __all__ = [
     "JAVA_AT_LEAST", "VERSION", "ApacheNode", "NodeFiles", "ToolResult", "all_installed", "answers", "artifacts",

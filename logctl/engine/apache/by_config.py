@@ -12,13 +12,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from logctl import local
 from logctl.engine.apache.layout import HEAP, ApacheMember, files_of
 from logctl.engine.apache.node import BOTH, ApacheNode, flags_of_environment
 from logctl.engine.apache.parts import VERSION
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.config_providers import is_provider, resolved
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.config_providers import is_provider, resolved
 from logctl.errors import UsageError
+from logctl.local import local_nodes
 
 _LISTENER: Final = re.compile(r"(\w[\w.-]*)://(\[[^]]*\]|[^:]*):(\d+)")
 
@@ -69,7 +69,7 @@ class ByConfig:
 
     @property
     def cluster_id(self) -> str:
-        return local.read_properties(self.log_dirs[0] / "meta.properties").get("cluster.id", "")
+        return local_nodes.read_properties(self.log_dirs[0] / "meta.properties").get("cluster.id", "")
 
     @property
     def members(self) -> tuple[ApacheMember, ...]:

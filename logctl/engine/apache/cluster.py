@@ -3,9 +3,9 @@
 Theory of operation
 -------------------
 A node is a JVM in a session of its own: Ctrl-C at the terminal reaches only the process that started it. That process
-also publishes the node's description (`logctl.local`): first as starting, then as running once the node answers. With
-the description, the process and the directory's lock any later command finds the nodes, even if the process that
-started them was killed.
+also publishes the node's description (`logctl.local.local_nodes`): first as starting, then as running once the node
+answers. With the description, the process and the directory's lock any later command finds the nodes, even if the
+process that started them was killed.
 
 `bring_up` starts nodes side by side and waits until all answer. If one fails, those just started are stopped and the
 reason is reported. Only at a timeout they keep running, because they may still come up. `wait_for_end` watches running
@@ -26,11 +26,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, Protocol
 
-from logctl import local
 from logctl.engine.apache.layout import ApacheMember, files_of
 from logctl.engine.apache.node import ApacheNode, new_cluster_id, why_failed
 from logctl.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
-from logctl.local import APACHE_FOLDER, LocalNode
+from logctl.local import local_nodes
+from logctl.local.local_nodes import APACHE_FOLDER, LocalNode
 
 _POLL_S: Final = 0.05
 _WATCH_S: Final = 0.25
@@ -134,7 +134,7 @@ class ApacheNodes:
     def _refuse(self, nodes: dict[ApacheMember, ApacheNode]) -> None:
         """Checks before anything is changed."""
         for member, node in nodes.items():
-            holder = local.lock_holder(node.data)
+            holder = local_nodes.lock_holder(node.data)
             if holder is not None:
                 raise Declined(f"another node uses {node.data}: process {holder}", "stop it first")
             _refuse_other_directories(node.data, self.layout.cluster_id, member.node_id)
@@ -209,7 +209,7 @@ class ApacheNodes:
         self.say("start", f"Node {member.node_id} answers at {node.address} after {took_s:.1f} s", member.node_id)
 
     def _publish(self, node_id: int) -> None:
-        local.publish(self._descriptions[node_id])
+        local_nodes.publish(self._descriptions[node_id])
 
     # -- running -------------------------------------------------------------------------------------------------------
 
@@ -235,7 +235,7 @@ class ApacheNodes:
         assert node.process is not None
         code = node.process.returncode
         if code in ORDERLY:
-            local.withdraw(self._descriptions[node_id])
+            local_nodes.withdraw(self._descriptions[node_id])
             self.say("stop", f"Node {node_id} was stopped from outside", node_id)
             return ""
         reason = _ending(code, node)
@@ -276,7 +276,7 @@ class ApacheNodes:
         for node_id, node in self.started.items():
             if node.running:
                 node.kill()
-            local.withdraw(self._descriptions[node_id])
+            local_nodes.withdraw(self._descriptions[node_id])
 
 
 # -- stopping running nodes --------------------------------------------------------------------------------------------
@@ -297,7 +297,7 @@ def stop(
     while their controllers still run; controllers without broker role last.
     """
     begun = time.monotonic()
-    is_gone = gone or (lambda node: not local.is_apache_process(node))
+    is_gone = gone or (lambda node: not local_nodes.is_apache_process(node))
     left: list[LocalNode] = []
     for group, may_go_on in _in_order(nodes):
         ends = {node.node_id: _End(node) for node in group}
@@ -308,7 +308,7 @@ def stop(
             for node in [one for one in left if is_gone(one)]:
                 left.remove(node)
                 ends.pop(node.node_id, None)
-                local.withdraw(node)
+                local_nodes.withdraw(node)
                 say(node, time.monotonic() - begun)
             if at_once():
                 raise KeyboardInterrupt
@@ -369,8 +369,8 @@ class _End:
 
 def _ask(node: LocalNode) -> None:
     with suppress(OSError):  # nodes can be stopped on a full disk, too
-        local.publish(replace(node, state="stopping"))
-    local.ask_to_stop(node)
+        local_nodes.publish(replace(node, state="stopping"))
+    local_nodes.ask_to_stop(node)
 
 
 def _still_there(left: Sequence[LocalNode], timeout_s: float) -> DeadlineExceeded:
@@ -414,7 +414,7 @@ def _so_far(nodes: dict[ApacheMember, ApacheNode], waiting: dict[ApacheMember, A
 
 def _refuse_other_directories(log_dir: Path, cluster_id: str, node_id: int) -> None:
     """Raises UsageError when the directory belongs to another node, or holds other files."""
-    identity = local.read_properties(log_dir / "meta.properties")
+    identity = local_nodes.read_properties(log_dir / "meta.properties")
     if identity:
         owner = identity.get("cluster.id", ""), identity.get("node.id", "")
         if owner != (cluster_id, str(node_id)):

@@ -24,11 +24,11 @@ from typing import Final, NamedTuple
 from logctl.engine.apache.parts import VERSION, artifacts
 from logctl.engine.apache.reasons import decisive_line, failure_line
 from logctl.engine.apache.scripts import java_command, java_environment, run_tool
-from logctl.engine.lifecycle import answers
-from logctl.engine.port_owner import refuse_taken
+from logctl.engine.network.port_owner import refuse_taken
+from logctl.engine.process.lifecycle import answers
 from logctl.errors import DeadlineExceeded, OperationFailed
 from logctl.files.properties import escaped
-from logctl.local import write_private
+from logctl.local.local_nodes import write_private
 from logctl.security.exposure import protocols_of
 
 BOTH: Final = ("broker", "controller")

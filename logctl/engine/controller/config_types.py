@@ -2,7 +2,8 @@
 
 The tables of configs (`topic_configs`, `group_configs`, `metrics_configs`) are made of these. Values are text, as on
 the wire. `typed` gives them their type, or says in a clause what is wrong with them; `as_text` is the way back, and the
-one spelling in which a value is shown. Settings of brokers (`engine/catalogue.py`) are read and shown by the same two.
+one spelling in which a value is shown. Settings of brokers (`engine/config/catalogue.py`) are read and shown by the
+same two.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ from logctl.security.exposure import is_loopback
 from logctl.security.sasl import jaas
 
 if TYPE_CHECKING:
-    from logctl.engine.settings import ListenerAddress, Settings
+    from logctl.engine.config.settings import ListenerAddress, Settings
 
 _NAME: Final = "inter.broker.listener.name"
 _PROTOCOL: Final = "security.inter.broker.protocol"

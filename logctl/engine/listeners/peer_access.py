@@ -10,7 +10,7 @@ from logctl.engine.broker.metadata.node_addresses import Addresses, replicates_a
 from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
 from logctl.engine.listeners.between_nodes import check_super_user, login_lines
 from logctl.engine.listeners.settings import ListenerSettings
-from logctl.engine.peers import PLAIN, PROBE, PeerEndpoint
+from logctl.engine.network.peers import PLAIN, PROBE, PeerEndpoint
 from logctl.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME, AclOperation, AclResource
 from logctl.security.channel import Access
@@ -18,8 +18,8 @@ from logctl.security.sasl.client import Login, SaslLogin
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
+    from logctl.engine.config.settings import ListenerAddress, Settings
     from logctl.engine.controller.image import Image
-    from logctl.engine.settings import ListenerAddress, Settings
     from logctl.wire.access_control import AccessControlEntry
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from logctl.engine import catalogue
-from logctl.engine.catalogue import SettingDefinition
+from logctl.engine.config import catalogue
+from logctl.engine.config.catalogue import SettingDefinition
 from logctl.engine.listeners.settings import SERVED
 
 LISTENER_PREFIX: Final = "listener.name."

@@ -17,7 +17,7 @@ from logctl.engine.listeners.settings import ListenerSettings
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.engine.settings import Settings
+    from logctl.engine.config.settings import Settings
 
 _VALUES = (
     "ssl.principal.mapping.rules",

@@ -16,18 +16,18 @@ import socket
 import ssl
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.engine import sender
-from logctl.engine.connection import Connection
 from logctl.engine.listeners.tls_stream import HANDSHAKE_RECORD, NotTls, TlsStream
+from logctl.engine.network import sender
+from logctl.engine.network.connection import Connection
 from logctl.security import distinguished_name
 from logctl.security.sasl.login_session import LoginSession
 from logctl.wire.api import API
 
 if TYPE_CHECKING:
     from logctl.engine.broker.request import Peer, Request
-    from logctl.engine.event_loop import asyncio
     from logctl.engine.listeners.secured_listener import SecuredListener
-    from logctl.engine.server import Server
+    from logctl.engine.network.event_loop import asyncio
+    from logctl.engine.network.server import Server
 
 _BEFORE_LOGIN: Final = frozenset((17, 18, 36))
 """SaslHandshake, ApiVersions, SaslAuthenticate."""

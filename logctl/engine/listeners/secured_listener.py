@@ -15,8 +15,8 @@ from logctl.security.tls import own_certificates, server_context
 
 if TYPE_CHECKING:
     from logctl.engine.broker.request import Peer
-    from logctl.engine.server import Server
-    from logctl.engine.settings import ListenerAddress, Settings
+    from logctl.engine.config.settings import ListenerAddress, Settings
+    from logctl.engine.network.server import Server
 
 
 class SecuredListener:

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from logctl.engine import catalogue
-from logctl.engine.catalogue import Value
+from logctl.engine.config import catalogue
+from logctl.engine.config.catalogue import Value
 from logctl.errors import UsageError
 from logctl.security.exposure import requires_login
 from logctl.security.sasl import jaas
 from logctl.security.secrets import Secret
 
 if TYPE_CHECKING:
-    from logctl.engine.settings import ListenerAddress, Settings
+    from logctl.engine.config.settings import ListenerAddress, Settings
     from logctl.security.tls import Store, TlsSettings
 
 PROTOCOLS: Final = {"PLAINTEXT": 0, "SSL": 1, "SASL_PLAINTEXT": 2, "SASL_SSL": 3}

@@ -19,7 +19,7 @@ import socket
 import ssl
 from typing import Any, Final
 
-from logctl.engine import sender
+from logctl.engine.network import sender
 
 _RECEIVED_BYTES: Final = 256 << 10
 _ENCRYPTED_AT_ONCE_BYTES: Final = 128 << 10

@@ -10,7 +10,7 @@ import selectors
 from collections.abc import Mapping
 from typing import Any
 
-from logctl.engine.event_loop import asyncio
+from logctl.engine.network.event_loop import asyncio
 
 
 class _Time(selectors.BaseSelector):

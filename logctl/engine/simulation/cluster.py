@@ -18,7 +18,7 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.engine.event_loop import asyncio
+from logctl.engine.network.event_loop import asyncio
 from logctl.engine.simulation.administrator import ClusterAdministrator
 from logctl.engine.simulation.client_ledger import ClientLedger, InvariantViolation
 from logctl.engine.simulation.clients import (

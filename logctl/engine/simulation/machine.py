@@ -11,16 +11,16 @@ from random import Random
 from typing import Any, Final, Protocol
 
 from logctl.engine.broker.metadata.broker_lifecycle import Stage
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.event_loop import asyncio
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.log.disk import DiskFault
-from logctl.engine.meta_properties import DEFAULT_FEATURES, format_directories
-from logctl.engine.settings import ListenerAddress, Settings
+from logctl.engine.network.event_loop import asyncio
 from logctl.engine.simulation.client_ledger import ClientLedger, InvariantViolation, ensure
 from logctl.engine.simulation.disk import ProcessEnds, SimulatedDisk
 from logctl.engine.simulation.node import BETWEEN_NODES, SimulatedNode
 from logctl.engine.simulation.simulated_peers import Dial
 from logctl.engine.simulation.trace import Trace
+from logctl.engine.storage.meta_properties import DEFAULT_FEATURES, format_directories
 from logctl.errors import LogctlError
 
 START_MS: Final = 1_700_000_000_000

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from random import Random
 from typing import Protocol
 
-from logctl.engine.event_loop import asyncio
+from logctl.engine.network.event_loop import asyncio
 
 _SLOWEST_S = 0.004
 

@@ -19,18 +19,18 @@ from logctl.engine.broker.metadata.snapshot_policy import SnapshotTask
 from logctl.engine.broker.partitions.log_cleaner import CleaningTask, Outcome
 from logctl.engine.broker.replication.fetcher import LANE as REPLICATION
 from logctl.engine.components import NodeComponents
-from logctl.engine.event_loop import asyncio
-from logctl.engine.flusher import Flushed, Flusher
-from logctl.engine.limits import Limits
+from logctl.engine.config.settings import ListenerAddress, Settings
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.log.flush import Flush
 from logctl.engine.log.log import Log
-from logctl.engine.meta_properties import open_directories
-from logctl.engine.server import Server
-from logctl.engine.settings import ListenerAddress, Settings
+from logctl.engine.network.event_loop import asyncio
+from logctl.engine.network.limits import Limits
+from logctl.engine.network.server import Server
 from logctl.engine.simulation.disk import SimulatedDisk
 from logctl.engine.simulation.network import Cable, ClientEnd, OutgoingEnd, ServerEnd, SocketEnd
 from logctl.engine.simulation.simulated_peers import Dial, SimulatedPeers, endpoint_of
+from logctl.engine.storage.flusher import Flushed, Flusher
+from logctl.engine.storage.meta_properties import open_directories
 
 ADDRESS = ListenerAddress("PLAINTEXT", "PLAINTEXT", "10.0.0.1", 9092)
 BETWEEN_NODES = "CONTROLLER"

@@ -1,11 +1,11 @@
-"""The production connections between nodes (`engine/peers.py`) over the simulated network."""
+"""The production connections between nodes (`engine/network/peers.py`) over the simulated network."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from typing import Any, cast
 
-from logctl.engine.peers import PeerEndpoint, Peers, _Line
+from logctl.engine.network.peers import PeerEndpoint, Peers, _Line
 from logctl.engine.simulation.network import OutgoingEnd
 
 Dial = Callable[[int, str], OutgoingEnd]

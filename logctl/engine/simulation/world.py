@@ -17,11 +17,10 @@ from collections.abc import Callable
 from random import Random
 from typing import Any, Final
 
-from logctl.engine.config_file import ConfigFileEntry
-from logctl.engine.event_loop import asyncio
+from logctl.engine.config.config_file import ConfigFileEntry
+from logctl.engine.config.settings import Settings
 from logctl.engine.log.disk import DiskFault
-from logctl.engine.meta_properties import format_directories
-from logctl.engine.settings import Settings
+from logctl.engine.network.event_loop import asyncio
 from logctl.engine.simulation.administrator import Administrator
 from logctl.engine.simulation.client_ledger import ClientLedger, InvariantViolation, ensure
 from logctl.engine.simulation.clients import (
@@ -37,6 +36,7 @@ from logctl.engine.simulation.network import ClientEnd
 from logctl.engine.simulation.node import SimulatedNode
 from logctl.engine.simulation.session import SimulatedSession
 from logctl.engine.simulation.trace import Trace
+from logctl.engine.storage.meta_properties import format_directories
 from logctl.errors import LogctlError
 
 START_MS: Final = 1_700_000_000_000

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.access.acl_listing import LISTED
 from logctl.errors import UsageError
-from logctl.tui.actions import ONE, SOME, Action, Dashboard, changes
-from logctl.tui.collect import Item, PolledSource
-from logctl.tui.columns import WARNING, TableColumn, all_listed
+from logctl.tui.control.actions import ONE, SOME, Action, Dashboard, changes
+from logctl.tui.data.collect import Item, PolledSource
 from logctl.tui.optional import OptionalView, optional_source
+from logctl.tui.widgets.columns import WARNING, TableColumn, all_listed
 
 if TYPE_CHECKING:
     from logctl.admin.access.acl_listing import ListedAcl

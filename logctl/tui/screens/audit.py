@@ -6,15 +6,15 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.changes.listing import LISTED
-from logctl.tui.actions import ONE, Action, Dashboard
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, all_listed
+from logctl.tui.control.actions import ONE, Action, Dashboard
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, all_listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.tui.app import DashboardApp
-    from logctl.tui.store import ReadingStore
+    from logctl.tui.data.store import ReadingStore
 
 _STYLES: Final = {
     "done": GOOD,
@@ -34,7 +34,7 @@ def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.admin.changes.history import read_history
     from logctl.admin.changes.journal import Journal
     from logctl.admin.changes.listing import plan_text, shown
-    from logctl.tui.change_screen import text_table
+    from logctl.tui.dialogs.change_screen import text_table
 
     plan = shown(read_history(Journal()).find(items[0]["name"]))
     lines = []
@@ -46,13 +46,13 @@ def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 
 def _undo(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.tui.change_screen import undo
+    from logctl.tui.dialogs.change_screen import undo
 
     undo(cast("DashboardApp", dashboard), items[0]["name"])
 
 
 def _resume(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.tui.change_screen import resume
+    from logctl.tui.dialogs.change_screen import resume
 
     resume(cast("DashboardApp", dashboard), items[0]["name"])
 

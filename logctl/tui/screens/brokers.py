@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, duration, plain, size
 from logctl.admin.nodes.listing import LISTED
-from logctl.tui.actions import ONE, Action, Dashboard, changes, opens
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import ALERT, GOOD, WARNING, TableColumn, figure, listed
+from logctl.tui.control.actions import ONE, Action, Dashboard, changes, opens
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import reasons
 from logctl.tui.screens.partitions import OF_BROKER
-from logctl.tui.sources import reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import ALERT, GOOD, WARNING, TableColumn, figure, listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

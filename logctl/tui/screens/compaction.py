@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, count, duration, plain, size
 from logctl.admin.topics.listing import LISTED, SIZED
-from logctl.tui.actions import changes, names, opens
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import NOT_READ, TableColumn, figure, listed
-from logctl.tui.sources import reasons
+from logctl.tui.control.actions import changes, names, opens
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import NOT_READ, TableColumn, figure, listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -62,10 +62,10 @@ def _settings(values: Mapping[str, str | None]) -> dict[str, Any]:
 
 def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
     """Sizes and numbers of offsets of the topics in the window."""
-    from logctl.admin.cluster.partition_offsets import edges
     from logctl.admin.topics.listing import sized
     from logctl.admin.topics.sizes import topic_sizes
     from logctl.admin.topics.topics import TopicSelection
+    from logctl.client.partition_offsets import edges
 
     names = [name for name in visible if ":" not in name]
     if not names:

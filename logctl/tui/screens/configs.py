@@ -7,15 +7,15 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.configs.listing import SETTINGS
-from logctl.tui.actions import ONE, changes
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import MUTED, TableColumn, listed
+from logctl.tui.control.actions import ONE, changes
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import MUTED, TableColumn, listed
 
 if TYPE_CHECKING:
     from logctl.admin.configs.configs import Entity
     from logctl.admin.contexts.session import Session
-    from logctl.tui.store import ReadingStore
+    from logctl.tui.data.store import ReadingStore
 
 _ARGUMENTS: Final = {
     "topic": "topic",

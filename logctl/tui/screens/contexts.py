@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.contexts.context_listing import LISTED
 from logctl.admin.listings.columns import Column
-from logctl.tui.actions import ONE, Action, Dashboard
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import GOOD, WARNING, TableColumn, all_listed
+from logctl.tui.control.actions import ONE, Action, Dashboard
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import GOOD, WARNING, TableColumn, all_listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -31,7 +31,7 @@ CONTEXTS: Final = PolledSource("contexts", 5.0, _read)
 
 
 def _switch(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.tui.switching import switch
+    from logctl.tui.control.switching import switch
 
     switch(cast("DashboardApp", dashboard), items[0]["name"])
 

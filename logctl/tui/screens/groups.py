@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag_listing import SUMMARY
 from logctl.admin.groups.listing import LISTED
-from logctl.tui.actions import ONE, changes, names, opens
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, figure, listed
-from logctl.tui.sources import LAG, kept, reasons
+from logctl.tui.control.actions import ONE, changes, names, opens
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import LAG, kept, reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, figure, listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

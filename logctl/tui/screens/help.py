@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from typing import Final
 
 from logctl.admin.listings.columns import plain
-from logctl.tui.actions import registered
-from logctl.tui.collect import Item
-from logctl.tui.columns import TableColumn, all_listed
-from logctl.tui.global_actions import ACTIONS
+from logctl.tui.control.actions import registered
+from logctl.tui.control.global_actions import ACTIONS
+from logctl.tui.data.collect import Item
 from logctl.tui.view import ResourceView, view_class
 from logctl.tui.views import VIEWS
+from logctl.tui.widgets.columns import TableColumn, all_listed
 
 _KEYS: Final = {"escape": "esc"}
 _COLUMNS: Final = (

@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, moment, plain
 from logctl.admin.listings.units import duration_text
-from logctl.tui.actions import ONE, SOME, Action, Dashboard
-from logctl.tui.collect import Item
-from logctl.tui.columns import ALERT, GOOD, WARNING, TableColumn, all_listed
-from logctl.tui.jobs import JOBS, JobState
+from logctl.tui.control.actions import ONE, SOME, Action, Dashboard
+from logctl.tui.control.jobs import JOBS, JobState
+from logctl.tui.data.collect import Item
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import ALERT, GOOD, WARNING, TableColumn, all_listed
 
 if TYPE_CHECKING:
     from logctl.tui.app import DashboardApp
-    from logctl.tui.jobs import Job
+    from logctl.tui.control.jobs import Job
 
 _STYLES: Final = {
     JobState.DONE.value: GOOD,

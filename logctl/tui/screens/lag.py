@@ -8,16 +8,16 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag_listing import LAG
-from logctl.tui.actions import changes, opens
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import TableColumn, listed
+from logctl.tui.control.actions import changes, opens
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import kept, reasons
 from logctl.tui.screens.groups import TARGETS, behind_style, verdict_style
-from logctl.tui.sources import kept, reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import TableColumn, listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.tui.store import ReadingStore
+    from logctl.tui.data.store import ReadingStore
 
 _SHOWN: Final = ("READS", "WRITES", "CATCH-UP", "REASON")
 """Columns that are shown here, and by the shell only with all columns."""

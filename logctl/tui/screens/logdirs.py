@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 
 from logctl.admin.topics.logdir_listing import LISTED
 from logctl.errors import UsageError
-from logctl.tui.actions import ONE, Action, Dashboard
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import ALERT, WARNING, TableColumn, all_listed
+from logctl.tui.control.actions import ONE, Action, Dashboard
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import reasons
 from logctl.tui.screens.partitions import OF_BROKER
-from logctl.tui.sources import reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import ALERT, WARNING, TableColumn, all_listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.tui.store import ReadingStore
+    from logctl.tui.data.store import ReadingStore
 
 
 def _partitions(dashboard: Dashboard, items: Sequence[Item]) -> None:

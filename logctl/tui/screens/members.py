@@ -7,15 +7,15 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from logctl.admin.groups.listing import MEMBERS
-from logctl.tui.actions import changes, opens
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import TableColumn, all_listed
-from logctl.tui.sources import reasons
+from logctl.tui.control.actions import changes, opens
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import TableColumn, all_listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.tui.store import ReadingStore
+    from logctl.tui.data.store import ReadingStore
 
 
 def _remove(items: Sequence[Item]) -> Mapping[str, Any]:
@@ -36,9 +36,9 @@ class MembersView(ResourceView):
         self._source = PolledSource(f"members of {argument}", 3.0, self._read)
 
     def _read(self, session: Session, visible: Sequence[str]) -> ReadItems:
-        from logctl.admin.cluster.coordinators import Coordinators
         from logctl.admin.groups.groups import GroupSelection, describe_groups
         from logctl.admin.groups.listing import member_item
+        from logctl.client.coordinators import Coordinators
 
         found = describe_groups(Coordinators(session.cluster), GroupSelection((self.argument,)), session.deadline)
         items = [

@@ -7,14 +7,14 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, cast
 
-from logctl.admin.cluster.positions import parse_position
 from logctl.admin.topics.topics import check_name
+from logctl.client.positions import parse_position
 from logctl.errors import LogctlError, UsageError
-from logctl.tui.actions import NOTHING, ONE, SOME, Action, Dashboard
-from logctl.tui.collect import Item
-from logctl.tui.columns import TableColumn
-from logctl.tui.record_rows import record_columns
+from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard
+from logctl.tui.data.collect import Item
+from logctl.tui.records.record_rows import record_columns
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import TableColumn
 
 if TYPE_CHECKING:
     from textual.widget import Widget
@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.browse import BrowsedRecord
     from logctl.tui.app import DashboardApp
-    from logctl.tui.browsing import TopicBrowsing
-    from logctl.tui.store import ReadingStore
+    from logctl.tui.data.store import ReadingStore
+    from logctl.tui.records.browsing import TopicBrowsing
 
 _POSITIONS = (
     "end           the last records",
@@ -52,7 +52,7 @@ def _records(items: Sequence[Item]) -> list[BrowsedRecord]:
 
 
 def _seek(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.tui.ask_screen import AskScreen
+    from logctl.tui.dialogs.ask_screen import AskScreen
 
     browsing = _browsing(dashboard)
 
@@ -82,7 +82,7 @@ def _search_help(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 
 def _open(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.tui.record_screen import RecordScreen
+    from logctl.tui.records.record_screen import RecordScreen
 
     app, browsing = cast("DashboardApp", dashboard), _browsing(dashboard)
     assert app.table is not None
@@ -106,14 +106,14 @@ def _whole(app: DashboardApp, browsing: TopicBrowsing) -> Callable[[BrowsedRecor
 
 
 def _copy(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.tui.record_copies import json_lines
+    from logctl.tui.records.record_copies import json_lines
 
     cast("DashboardApp", dashboard).copy_to_clipboard(json_lines(_browsing(dashboard).topic, _records(items)))
     dashboard.say(f"copied {len(items)} as JSON lines" if len(items) > 1 else f"copied {items[0]['name']} as JSON")
 
 
 def _export(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.tui.ask_screen import AskScreen
+    from logctl.tui.dialogs.ask_screen import AskScreen
 
     app, browsing = cast("DashboardApp", dashboard), _browsing(dashboard)
     table = app.table
@@ -141,7 +141,7 @@ def _exported(
     whole: Callable[[BrowsedRecord], BrowsedRecord],
     replace: bool,
 ) -> str:
-    from logctl.tui.record_copies import export
+    from logctl.tui.records.record_copies import export
 
     return f"wrote {export(path, topic, records, whole, replace=replace):,} records to {path}"
 
@@ -160,8 +160,8 @@ def _in_thread(app: DashboardApp, work: Callable[[], str]) -> None:
 
 
 def _produce(dashboard: Dashboard, items: Sequence[Item]) -> None:
-    from logctl.tui.ask_screen import AskScreen
-    from logctl.tui.record_copies import CopyRun, CopyTarget
+    from logctl.tui.dialogs.ask_screen import AskScreen
+    from logctl.tui.records.record_copies import CopyRun, CopyTarget
 
     app, browsing = cast("DashboardApp", dashboard), _browsing(dashboard)
     one: BrowsedRecord = items[0]["record"]
@@ -225,7 +225,7 @@ class Messages(ResourceView):
         return f"logctl record consume {shlex.quote(self.topic)}{partition} --from -100"
 
     def body(self) -> Widget | None:
-        from logctl.tui.records_pane import RecordsPane
+        from logctl.tui.records.records_pane import RecordsPane
 
         return RecordsPane(self)
 

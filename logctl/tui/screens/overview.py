@@ -10,12 +10,12 @@ from logctl.admin.groups.lag_verdict import SEVERITY
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.columns import plain
 from logctl.admin.listings.units import count_text, duration_text
-from logctl.tui.actions import ONE, Action, Dashboard
-from logctl.tui.collect import Item, PolledSource
-from logctl.tui.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, listed
-from logctl.tui.sources import CHANGES, HEALTH, LAG, PRODUCE_RATE
+from logctl.tui.control.actions import ONE, Action, Dashboard
+from logctl.tui.data.collect import Item, PolledSource
+from logctl.tui.data.sources import CHANGES, HEALTH, LAG, PRODUCE_RATE
 from logctl.tui.view import ResourceView
 from logctl.tui.views import VIEWS
+from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, listed
 
 if TYPE_CHECKING:
     from textual.widget import Widget
@@ -77,7 +77,7 @@ class Overview(ResourceView):
         return [*self._findings(), *self._groups(), *self._moves(), *self._changes()]
 
     def body(self) -> Widget:
-        from logctl.tui.overview_body import OverviewBody
+        from logctl.tui.widgets.overview_body import OverviewBody
 
         return OverviewBody(self.store)
 

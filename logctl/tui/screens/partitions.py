@@ -10,18 +10,18 @@ from logctl.admin.listings.columns import count, size
 from logctl.admin.listings.units import UNKNOWN
 from logctl.admin.topics.partition_listing import LISTED, MOVING
 from logctl.errors import UsageError
-from logctl.tui.actions import changes, opens
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import ALERT, MUTED, NOT_READ, WARNING, TableColumn, all_listed, figure, listed
-from logctl.tui.sources import of_metadata, reasons
+from logctl.tui.control.actions import changes, opens
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import of_metadata, reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import ALERT, MUTED, NOT_READ, WARNING, TableColumn, all_listed, figure, listed
 
 if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Partition
-    from logctl.admin.cluster.positions import Place
     from logctl.admin.contexts.session import Session
     from logctl.admin.topics.topics import FoundTopics
-    from logctl.tui.store import ReadingStore
+    from logctl.client.positions import Place
+    from logctl.tui.data.store import ReadingStore
 
 OF_BROKER: Final = "broker="
 """The argument 'broker=2' means the partitions with a replica on that broker; no topic's name has such a form."""
@@ -98,9 +98,9 @@ class _Partitions:
 
 def _figures(session: Session, visible: Sequence[str]) -> ReadItems:
     """Sizes at the leaders and offsets of the partitions in the window."""
-    from logctl.admin.cluster.partition_offsets import edges
     from logctl.admin.topics.logdirs import leader_sizes
     from logctl.admin.topics.partitions import parse_places
+    from logctl.client.partition_offsets import edges
 
     places = parse_places([name for name in visible if ":" in name])
     wanted = {topic: numbers for topic, numbers in places.items() if numbers}

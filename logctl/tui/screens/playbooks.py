@@ -7,11 +7,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, cast
 
 from logctl.admin.playbooks.listings import PLAYBOOKS
-from logctl.tui.actions import ONE, Action, Dashboard
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import TableColumn, all_listed
-from logctl.tui.sources import reasons
+from logctl.tui.control.actions import ONE, Action, Dashboard
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import TableColumn, all_listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -30,8 +30,8 @@ SOURCE: Final = PolledSource("playbooks", 10.0, _read)
 
 def _run(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.admin.playbooks.reader import read_file
-    from logctl.tui.change_screen import PlaybookFormScreen
-    from logctl.tui.playbook_jobs import PlaybookForm
+    from logctl.tui.control.playbook_jobs import PlaybookForm
+    from logctl.tui.dialogs.change_screen import PlaybookFormScreen
 
     playbook = read_file(Path(items[0]["path"]))
     cast("DashboardApp", dashboard).push_screen(PlaybookFormScreen(PlaybookForm(playbook), {}))

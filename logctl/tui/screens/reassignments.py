@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING, Final
 from weakref import WeakKeyDictionary
 
 from logctl.admin.moves.move_listing import LISTED
-from logctl.tui.actions import NOTHING, changes, opens
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import WARNING, TableColumn, all_listed
+from logctl.tui.control.actions import NOTHING, changes, opens
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import WARNING, TableColumn, all_listed
 
 if TYPE_CHECKING:
-    from logctl.admin.cluster.routing import Cluster
     from logctl.admin.contexts.session import Session
     from logctl.admin.moves.monitor import MoveMonitor
+    from logctl.client.routing import Cluster
 
 _monitors: WeakKeyDictionary[Cluster, MoveMonitor] = WeakKeyDictionary()
 """Of each connection: rates are found by comparing looks."""

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, Final
 from logctl.admin.listings.columns import plain
 from logctl.admin.listings.units import UNKNOWN
 from logctl.admin.topics.listing import LISTED, SIZED
-from logctl.tui.actions import ONE, changes, names, opens
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import ALERT, NOT_READ, WARNING, TableColumn, all_listed, figure, listed
-from logctl.tui.sources import HEALTH, TOPICS, reasons
+from logctl.tui.control.actions import ONE, changes, names, opens
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import HEALTH, TOPICS, reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import ALERT, NOT_READ, WARNING, TableColumn, all_listed, figure, listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session

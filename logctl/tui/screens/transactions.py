@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.transactions.listing import DESCRIBED, LISTED
 from logctl.errors import UsageError
-from logctl.tui.actions import ONE, changes
-from logctl.tui.collect import Item, PolledSource, ReadItems
-from logctl.tui.columns import ALERT, MUTED, NOT_READ, WARNING, TableColumn, listed
-from logctl.tui.sources import reasons
+from logctl.tui.control.actions import ONE, changes
+from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import reasons
 from logctl.tui.view import ResourceView
+from logctl.tui.widgets.columns import ALERT, MUTED, NOT_READ, WARNING, TableColumn, listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -30,9 +30,9 @@ _DESCRIBED_AT_MOST: Final = 500
 def _transactions(session: Session, visible: Sequence[str]) -> ReadItems:
     """All transactional ids, with details of those in the window and of those with an open transaction. Only ids that
     exist are asked about: to look for the coordinator of another one creates the topic of transactions."""
-    from logctl.admin.cluster.link import NotOffered
     from logctl.admin.transactions.listing import described
     from logctl.admin.transactions.states import OPEN_STATES, Wanted, describe_transactions, list_transactions
+    from logctl.client.link import NotOffered
 
     try:
         found = list_transactions(session.cluster, Wanted(), session.deadline)

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.access.user_listing import LISTED
-from logctl.tui.actions import ONE, changes
-from logctl.tui.collect import PolledSource
-from logctl.tui.columns import TableColumn, all_listed
+from logctl.tui.control.actions import ONE, changes
+from logctl.tui.data.collect import PolledSource
 from logctl.tui.optional import OptionalView, optional_source
+from logctl.tui.widgets.columns import TableColumn, all_listed
 
 if TYPE_CHECKING:
     from logctl.admin.access.user_listing import ListedUser

@@ -19,8 +19,8 @@ from support.committed import Committed
 from support.engine_matrix import MatrixCluster, ReferenceClients, only
 from support.waiting import wait_until
 
-from logctl.admin.cluster.client import Client, parse_addresses
-from logctl.admin.cluster.deadline import Deadline
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
 
 Logctl = Callable[..., CommandResult]

@@ -1,0 +1,222 @@
+"""Changes of topics."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated
+
+from logctl.admin.catalogue.move_arguments import (
+    PER_BROKER,
+    Allow,
+    PerBroker,
+    Throttle,
+)
+from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.registry import change
+from logctl.admin.changes.risk import Risk
+from logctl.errors import UsageError
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Operation, Unresolved
+
+Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
+Topic = Annotated[str, Argument("The topic's name.", "TOPIC", also=("--topic",))]
+Config = Annotated[Mapping[str, str] | None, Argument("A setting.", "NAME=VALUE")]
+NewPartitions = Annotated[str | None, Argument("Brokers of each new partition.", "1:2,2:3")]
+IfExists = Annotated[bool, Argument("Accept a topic that does not exist.")]
+IfNotExists = Annotated[bool, Argument("Accept a topic that exists already.")]
+
+
+@change(example={"topics": ["orders"], "partitions": 6, "config": {"retention.ms": "7d"}})
+def create(
+    topics: Topics,
+    *,
+    partitions: Annotated[int | None, Argument("How many; the cluster's default if not given.")] = None,
+    replication_factor: Annotated[int | None, Argument("Replicas of each; the cluster's default if not given.")] = None,
+    config: Config = None,
+    replica_assignment: Annotated[
+        str | None, Argument("Brokers of each partition, instead of counts.", "1:2,2:3")
+    ] = None,
+    if_not_exists: IfNotExists = False,
+) -> Operation:
+    """Create topics, all alike, and wait until the cluster shows them.
+
+    Replaces kafka-topics --create.
+    """
+    from logctl.admin.configs.input import plain_settings
+    from logctl.admin.topics.changes import CombinedOperation, CreateTopic
+    from logctl.admin.topics.partitions import parse_assignment
+
+    brokers = parse_assignment(replica_assignment)
+    settings = plain_settings(config or {})
+    each = [
+        CreateTopic(name, partitions, replication_factor, settings, brokers, if_not_exists)
+        for name in dict.fromkeys(topics)
+    ]
+    return each[0] if len(each) == 1 else CombinedOperation(f"create {len(each)} topics", tuple(each))
+
+
+@change(example={"topic": "orders", "partitions": 12, "config": {"retention.ms": "7d"}})
+def alter(
+    topic: Topic,
+    *,
+    partitions: Annotated[int | None, Argument("The number of partitions afterwards.", "TOTAL")] = None,
+    replica_assignment: NewPartitions = None,
+    config: Config = None,
+    delete_config: Annotated[tuple[str, ...], Argument("A setting to put back to its default.", "NAME")] = (),
+    replication_factor: Annotated[int | None, Argument("Replicas of each partition afterwards.")] = None,
+) -> Operation:
+    """Give a topic more partitions, other settings, or another number of replicas.
+
+    Replicas are copied, which the command waits for; that is done by itself, without other changes. Replaces
+    kafka-topics --alter.
+    """
+    from logctl.admin.configs.input import plain_settings
+    from logctl.admin.moves.goals import MoveGoal
+    from logctl.admin.moves.reassign import Reassign
+    from logctl.admin.topics.alter import AlterTopic
+    from logctl.admin.topics.partitions import parse_assignment
+
+    settings: dict[str, str | None] = {**plain_settings(config or {})}
+    for name in delete_config:
+        if name in settings:
+            raise UsageError(f"{name} is given with --config and with --delete-config")
+        settings[name] = None
+    brokers = parse_assignment(replica_assignment)
+    if replication_factor is not None:
+        if partitions is not None or brokers or settings:
+            raise UsageError("--replication-factor is changed by itself", "make the other changes with another command")
+        return Reassign(MoveGoal(factors={topic: replication_factor}))
+    return AlterTopic(topic, partitions, brokers, settings)
+
+
+@change(risk=Risk.DISRUPTIVE, example={"topic": "orders", "factor": 3})
+def set_rf(
+    topic: Annotated[str, Argument("The name of the topic.", "TOPIC")],
+    factor: Annotated[int, Argument("Replicas of each partition afterwards.", "FACTOR")],
+    *,
+    throttle: Throttle = "auto",
+    per_broker: PerBroker = PER_BROKER,
+    allow: Allow = (),
+) -> Operation:
+    """Change the replication factor of a topic, with the waves, throttles and gates of `logctl reassign execute`.
+
+    New replicas go to other racks first. Replicas that are not in sync, or share a rack, are the first to go.
+    """
+    from logctl.admin.moves.goals import MoveGoal
+    from logctl.admin.moves.limits import pace_of
+    from logctl.admin.moves.reassign import Reassign
+
+    return Reassign(MoveGoal(factors={topic: factor}), pace_of(throttle, None, per_broker, allow))
+
+
+@change(example={"topic": "orders", "total": 12})
+def add_partitions(
+    topic: Topic,
+    total: Annotated[
+        int,
+        Argument(
+            "The number of partitions afterwards.",
+            "TOTAL",
+            also=("--partitions",),
+            missing="say how many partitions the topic is to have",
+        ),
+    ],
+    *,
+    replica_assignment: NewPartitions = None,
+) -> Operation:
+    """Give a topic more partitions: TOTAL is their number afterwards.
+
+    Records with a key may go to another partition than before, and partitions cannot be taken away again.
+    Replaces kafka-topics --alter --partitions.
+    """
+    from logctl.admin.topics.changes import AddPartitions
+    from logctl.admin.topics.partitions import parse_assignment
+
+    return AddPartitions(topic, total, parse_assignment(replica_assignment))
+
+
+@change(example={"source": "orders", "target": "orders-v2"})
+def clone(
+    source: Annotated[str, Argument("The topic to copy the definition of.", "SOURCE", missing="no topic was named")],
+    target: Annotated[str | None, Argument("Its clone; needed unless it comes from another cluster.", "NEW")] = None,
+    *,
+    from_bootstrap: Annotated[
+        str | None, Argument("The cluster that SOURCE is in, if another.", "HOST:PORT,...")
+    ] = None,
+    from_context: Annotated[str | None, Argument("The same, by the name of its context.", "NAME")] = None,
+    partitions: Annotated[int | None, Argument("Another number than SOURCE has.")] = None,
+    replication_factor: Annotated[int | None, Argument("Other replicas than SOURCE has.")] = None,
+    config: Annotated[Mapping[str, str] | None, Argument("A setting in addition or instead.", "NAME=VALUE")] = None,
+    if_not_exists: IfNotExists = False,
+) -> Unresolved:
+    """Create a topic with the partitions, replication factor and settings of another; records are not copied."""
+    from logctl.admin.configs.input import plain_settings
+    from logctl.admin.contexts.target import ClusterTarget
+    from logctl.admin.topics.clone import CloneFrom, CloneTopic
+
+    elsewhere = None if from_bootstrap is None and from_context is None else ClusterTarget(from_bootstrap, from_context)
+    if target is None and elsewhere is None:
+        raise UsageError("the new topic was not named", "see `logctl topic clone --help`")
+    settings = plain_settings(config or {})
+    wanted = CloneTopic(source, target or source, None, partitions, replication_factor, settings, if_not_exists)
+    return CloneFrom(wanted, elsewhere)
+
+
+@change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders"], "before": "2026-01-31T12:00:00Z"})
+def trim(
+    topics: Annotated[tuple[str, ...], Argument("Topics, or some of their partitions.", "TOPIC[:PARTITION,...]")] = (),
+    *,
+    before_offset: Annotated[int | None, Argument("The first offset to keep.", "OFFSET")] = None,
+    before: Annotated[
+        str | None, Argument("Keep what is as young as this: 2026-01-31T12:00:00Z, @MS, 2h.", "TIME")
+    ] = None,
+    to_latest: Annotated[bool, Argument("Keep nothing of what is there now.")] = False,
+    offset_json_file: Annotated[
+        str | None, Argument("Offsets in a file, as kafka-delete-records takes it.", "FILE")
+    ] = None,
+) -> Unresolved:
+    """Delete the oldest records of topics: before an offset, a moment, or all there are now.
+
+    Shows how many records go, and about how many bytes. There is no way back: asks first at a terminal; elsewhere -y
+    is needed. Replaces kafka-delete-records.
+    """
+    from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts
+    from logctl.admin.topics.partitions import parse_places
+    from logctl.files.text import read_text, source_name
+
+    if (before_offset is not None, before is not None, to_latest, offset_json_file is not None).count(True) != 1:
+        raise UsageError("say where to cut: one of --before-offset, --before, --to-latest, --offset-json-file")
+    if offset_json_file is not None:
+        if topics:
+            raise UsageError("the file names the partitions: leave out the topics")
+        text = read_text(offset_json_file, "--offset-json-file")
+        return TrimAsListed(read_cuts(text, source_name(offset_json_file)))
+    if not topics:
+        raise UsageError("no topic was named", "see `logctl topic trim --help`")
+    return TrimBefore(parse_places(topics), cut_of(before_offset, before))
+
+
+@change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders"]})
+def delete(
+    topics: Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC")] = (),
+    *,
+    regex: Annotated[
+        str | None, Argument("A regular expression, as kafka-topics takes it.", "REGEX", option="--topic")
+    ] = None,
+    matching: Annotated[tuple[str, ...], Argument("Every topic that matches this shell pattern.", "PATTERN")] = (),
+    if_exists: IfExists = False,
+    internal: Annotated[bool, Argument("Also the cluster's own topics.")] = False,
+) -> Operation:
+    """Delete topics with every record in them, and wait until they are gone.
+
+    Asks first at a terminal; elsewhere -y is needed. --dry-run shows what a pattern matches.
+    Replaces kafka-topics --delete.
+    """
+    from logctl.admin.topics.changes import DeleteTopics
+    from logctl.admin.topics.topics import selection_of
+
+    if not (topics or regex or matching):
+        raise UsageError("no topic was named", "see `logctl topic delete --help`")
+    meant = selection_of(dict.fromkeys(topics), regex)
+    return DeleteTopics(tuple(dict.fromkeys(meant.names)), if_exists, meant.regex, internal, matching)

@@ -1,1 +1,0 @@
-"""Reaching a cluster: connections, routing to the right broker, and what it offers."""

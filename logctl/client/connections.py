@@ -1,0 +1,317 @@
+"""The Kafka client of the administration suite: one connection per broker, many requests at once, one deadline.
+
+`submit` sends a request, and `wait` serves all connections until the given calls are done or the deadline has passed;
+`ask` is both for a single request. A client belongs to one thread. Other threads may cancel its deadline, and read
+`requests_sent`, `bytes_sent` and `bytes_received`.
+"""
+
+from __future__ import annotations
+
+import math
+import selectors
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from logctl.client.deadline import Deadline
+from logctl.client.link import Address, Call, Link, State, Traffic
+from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
+from logctl.security.channel import Access, Secured
+from logctl.wire.schema import Message, Versions
+
+_NEXT_ADDRESS_AFTER_S: Final = 1.0
+"""How long connecting may take before the next broker is tried as well."""
+_NEXT_ANSWER_AFTER_S: Final = 5.0
+"""How long the response may then take, or a third of the time left if that is less."""
+_LEAST_PATIENCE_S: Final = 0.25
+_LOOK_AGAIN_S: Final = 0.2
+"""How often a wait checks whether its deadline was cancelled."""
+_CONNECT_SHARE: Final = 6
+"""One of several brokers may take this part of the time left to connect: a sixth."""
+
+
+class Lost(Unreachable):
+    """The connection broke after the request had been sent: the broker may have acted on it."""
+
+
+class Gathered(NamedTuple):
+    """The responses of several brokers, by the keys of the requests, and the errors of the others."""
+
+    answers: dict[Any, Any]
+    missing: dict[Any, LogctlError]
+
+    @property
+    def complete(self) -> bool:
+        return not self.missing
+
+    def some(self) -> Gathered:
+        """Itself. Raises the error when no broker answered."""
+        if self.answers or not self.missing:
+            return self
+        errors = list(self.missing.values())
+        if len(errors) == 1:
+            raise errors[0]
+        raise Unreachable("no broker answered: " + "; ".join(error.message for error in errors), errors[0].hint)
+
+
+class Client:
+    """Connections to the brokers of one cluster. `bootstrap`: the first addresses; others come from metadata. `access`:
+    what its listeners require; without it they are plaintext and without a login."""
+
+    def __init__(
+        self, bootstrap: Sequence[Address], client_id: str = "logctl", access: Access | None = None
+    ) -> None:
+        self.bootstrap = list(bootstrap)
+        self._client_id = client_id
+        self._access = access or Access()
+        self._links: dict[Address, Link] = {}
+        self._traffic = Traffic()
+        self.on_throttle: Callable[[Address, float], None] = lambda address, wait_s: None
+        """Called when a request has to wait because of a quota, with the broker and the time."""
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        for link in self._links.values():
+            link.close()
+        self._links.clear()
+
+    @property
+    def requests_sent(self) -> int:
+        """Of all connections since the client was made, including those for versions and logins."""
+        return self._traffic.requests
+
+    @property
+    def bytes_sent(self) -> int:
+        """Of all connections, without what TLS adds."""
+        return self._traffic.bytes_sent
+
+    @property
+    def bytes_received(self) -> int:
+        """Of all connections, without what TLS adds."""
+        return self._traffic.bytes_received
+
+    def submit(self, address: Address, request: Message) -> Call:
+        """Send a request to the broker at `address`, and connect first if necessary."""
+        call = Call(request)
+        self._link(address).submit(call)
+        if wait_s := call.throttled_s:
+            self.on_throttle(address, wait_s)
+        return call
+
+    def wait(self, calls: Iterable[Call], deadline: Deadline, *, any_one: bool = False) -> None:
+        """Serve all connections until the calls (or any one of them) are done, or until the deadline. The time that a
+        quota delays one of them does not count."""
+        pending = list(calls)
+        enough = any if any_one else all
+        self._drive(lambda: enough(call.done for call in pending), deadline, pending)
+
+    def turn(self, calls: Iterable[Call], wait_s: float) -> None:
+        """Receive for at most `wait_s`; returns as soon as one of the calls is done."""
+        pending = list(calls)
+        self._drive(lambda: any(call.done for call in pending), Deadline(wait_s))
+
+    def throttled_s(self, address: Address) -> float:
+        """How long the quota of the broker at `address` still delays requests."""
+        link = self._links.get(address)
+        return link.throttled_s if link is not None else 0.0
+
+    def ask(self, address: Address, request: Message, deadline: Deadline) -> Any:
+        """The response of one broker. Raises Unreachable, NotOffered, or DeadlineExceeded when it does not answer."""
+        call = self.submit(address, request)
+        self.wait([call], deadline)
+        return self.finish(call, deadline)
+
+    def ask_one_of(self, addresses: Sequence[Address], request: Message, deadline: Deadline) -> Any:
+        """The response of the first of several brokers. When it is slow, the next ones are asked as well, and the first
+        response counts. For requests that change nothing. Raises what `ask` does."""
+        calls: list[Call] = []
+        for address in addresses:
+            calls.append(self.submit(address, request))
+            self._give_time(calls, deadline)
+            if _decided(calls):
+                break
+        self._drive(lambda: _decided(calls) or all(call.done for call in calls), deadline, calls)
+        chosen = next((call for call in calls if _decided([call])), calls[0])
+        for call in calls:
+            if call is not chosen and call.link is not None and not call.done:
+                call.link.give_up(deadline.limit)
+        return self.finish(chosen, deadline)
+
+    def _give_time(self, calls: list[Call], deadline: Deadline) -> None:
+        """Wait as long as the last broker may take to connect, and then to answer."""
+        last = calls[-1]
+        assert last.link is not None
+        connect_s = _patience_s(last.link, _NEXT_ADDRESS_AFTER_S)
+        self._drive(lambda: _decided(calls) or not last.connecting, deadline.at_most(connect_s), calls)
+        if not (last.done or last.connecting):
+            answer_s = _patience_s(last.link, min(_NEXT_ANSWER_AFTER_S, deadline.left_s / 3))
+            self._drive(lambda: _decided(calls) or last.done, deadline.at_most(answer_s), calls)
+
+    def scatter(self, requests: Mapping[Any, tuple[Address, Message]], deadline: Deadline) -> Gathered:
+        """Ask several brokers at once and collect until the deadline. A connection that does not get ready is closed
+        earlier, to leave time for what follows: at once when others are ready, or else about halfway."""
+        calls = {name: self.submit(address, request) for name, (address, request) in requests.items()}
+        connect_s = max(_NEXT_ADDRESS_AFTER_S, deadline.left_s / _CONNECT_SHARE)
+        links = [call.link for call in calls.values() if call.link is not None]
+        connecting = deadline.at_most(max((_patience_s(link, connect_s) for link in links), default=0.0))
+        self._drive(lambda: not any(call.connecting for call in calls.values()), connecting, list(calls.values()))
+        connected = [call for call in calls.values() if not call.connecting]
+        self.wait(connected or calls.values(), deadline if connected else deadline.at_most(deadline.left_s / 2))
+        answers, missing = {}, {}
+        for name, call in calls.items():
+            try:
+                answers[name] = self.finish(call, deadline)
+            except LogctlError as error:
+                missing[name] = error
+        return Gathered(answers, missing)
+
+    def finish(self, call: Call, deadline: Deadline) -> Any:
+        """The response of a call after `wait`, or an error that says how far it got.
+
+        Without a response the connection is closed: later responses would wait behind the missing one.
+        """
+        if not call.done:
+            assert call.link is not None
+            call.link.give_up(deadline.limit)
+        if call.sent and isinstance(call.error, Unreachable):
+            raise Lost(f"{call.error.message} after {call.name} was sent to it", call.error.hint)
+        return call.result()
+
+    def entrance(self, deadline: Deadline, addresses: Sequence[Address] = ()) -> Address:
+        """One of the addresses that answers, by default of the bootstrap ones. The next one is tried as well after a
+        second without an answer.
+
+        Raises Unreachable with every address and why it failed.
+        """
+        tried: list[Link] = []
+        for address in addresses or self.bootstrap:
+            link = self._link(address)
+            tried.append(link)
+            self._drive(lambda: _settled(tried), deadline.at_most(_patience_s(link, _NEXT_ADDRESS_AFTER_S)))
+            if _ready(tried) or _turned_away(tried):
+                break
+        self._drive(lambda: _settled(tried), deadline)
+        for link in tried:
+            if link.state is State.READY:
+                return link.address
+        raise _no_answer(tried, deadline)
+
+    def _link(self, address: Address) -> Link:
+        link = self._links.get(address)
+        if link is not None and link.state is State.READY and not link.busy:
+            link.notice_end()
+        if link is None or link.state is State.CLOSED:
+            before, link = link, Link(address, self._client_id, self._access, self._traffic)
+            if before is not None:
+                # Its versions are assumed until the new connection has negotiated.
+                link.inherit(before)
+            self._links[address] = link
+            link.open()
+        return link
+
+    def versions(self, address: Address) -> dict[int, Versions]:
+        """The API versions that the broker at `address` offers; empty before its first answer."""
+        return self._link(address).versions
+
+    def secured(self, address: Address) -> Secured | None:
+        """What TLS agreed on with the broker at `address`; None in plaintext."""
+        return self._link(address).secured
+
+    def disconnect(self, address: Address) -> None:
+        """Close an idle connection; the next request opens another."""
+        if (link := self._links.get(address)) and not link.busy:
+            link.close()
+
+    def _drive(self, enough: Callable[[], bool], deadline: Deadline, awaited: Sequence[Call] = ()) -> None:
+        """Serve the connections until `enough()`. The time that a quota delays one of the calls `awaited` does not
+        count."""
+        while not enough():
+            busy = [link for link in self._links.values() if link.busy]
+            if not busy:
+                return
+            throttled = not deadline.expired and any(call.throttled_s for call in awaited)
+            left_s = math.inf if throttled else deadline.left_s
+            began_s = time.monotonic()
+            wait_s = min([left_s, _LOOK_AGAIN_S, *(link.throttled_s for link in busy if link.keeps_back)])
+            moved = _advance(busy, wait_s)
+            if throttled:
+                deadline.extend(time.monotonic() - began_s)
+            if not moved and deadline.expired:
+                return
+            for link in busy:
+                link.resume()
+
+
+def _advance(links: list[Link], timeout_s: float) -> bool:
+    """Wait until sockets are ready, and serve them; False when none was in time."""
+    with selectors.DefaultSelector() as selector:
+        for link in links:
+            mask = selectors.EVENT_READ | (selectors.EVENT_WRITE if link.wants_write else 0)
+            selector.register(link.fileno(), mask, link)
+        events = selector.select(timeout_s)
+    for key, mask in events:
+        key.data.advance(readable=bool(mask & selectors.EVENT_READ), writable=bool(mask & selectors.EVENT_WRITE))
+    return bool(events)
+
+
+def _decided(calls: Iterable[Call]) -> bool:
+    """Whether a broker has answered, or failed in a way that another broker would too."""
+    return any(call.done and not isinstance(call.error, Unreachable | DeadlineExceeded) for call in calls)
+
+
+def _patience_s(link: Link, usual_s: float) -> float:
+    """How long to wait for a broker: less when it has not answered before."""
+    return max(_LEAST_PATIENCE_S, usual_s - link.silent_s)
+
+
+def _ready(links: list[Link]) -> bool:
+    return any(link.state is State.READY for link in links)
+
+
+def _turned_away(links: list[Link]) -> LogctlError | None:
+    """The refusal of a login or of settings: other brokers would refuse too, and may count the attempts."""
+    failures = (link.failure for link in links)
+    return next((failure for failure in failures if isinstance(failure, AccessDenied | UsageError)), None)
+
+
+def _settled(links: list[Link]) -> bool:
+    return _ready(links) or _turned_away(links) is not None or all(link.state is State.CLOSED for link in links)
+
+
+def _no_answer(tried: list[Link], deadline: Deadline) -> LogctlError:
+    if (no := _turned_away(tried)) is not None:
+        return no
+    failures = [link.failure for link in tried]
+    if len(failures) == 1 and failures[0] is not None and not isinstance(failures[0], Unreachable):
+        return failures[0]
+    why = [str(link.failure or f"{link.explain_silence()} {deadline.limit}") for link in tried]
+    hints = [failure.hint for failure in failures if failure is not None and failure.hint]
+    return Unreachable(
+        "no broker could be reached: " + "; ".join(why),
+        hints[0] if hints else "check the address, and that the node is running",
+    )
+
+
+def parse_addresses(text: str) -> list[Address]:
+    """'host:port,[::1]:port' as a bootstrap list. The port may be left out: 9092. A protocol or the name of a listener
+    may stand in front, as in `advertised.listeners`: 'SASL_SSL://host:port'. Raises UsageError."""
+    found = [_parse_address(part.strip()) for part in text.split(",") if part.strip()]
+    if not found:
+        raise UsageError("the bootstrap address is empty", "give it as -b HOST:PORT")
+    return list(dict.fromkeys(found))
+
+
+def _parse_address(text: str) -> Address:
+    text = text.rpartition("://")[2]
+    host, colon, port = text.rpartition(":")
+    if not colon or text.endswith("]") or (":" in host and not host.startswith("[")):
+        host, port = text, "9092"
+    host = host.removeprefix("[").removesuffix("]")
+    if not host or not port.isascii() or not port.isdigit() or not 0 < int(port) < 65536:
+        raise UsageError(f"{text!r} is not an address of the form HOST:PORT")
+    return Address(host, int(port))

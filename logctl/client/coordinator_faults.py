@@ -1,0 +1,99 @@
+"""Finds partitions of the coordinators' topics that no broker serves.
+
+A broker lists the groups of the partitions that it has loaded, and does not mention the others. A partition without a
+leader shows in the metadata. One that its leader could not load shows only in the answer about one of its groups, so
+each leader is asked to describe an unused group id for each of its partitions. That creates nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from functools import cache
+from itertools import count
+from typing import Final
+
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster, Metadata
+from logctl.errors import LogctlError, OperationFailed
+from logctl.wire import errors
+from logctl.wire.offsets_topic import partition_for
+
+OFFSETS_TOPIC: Final = "__consumer_offsets"
+TRANSACTIONS_TOPIC: Final = "__transaction_state"
+LOADING: Final = "still loading"
+_HANDOVER_S: Final = 2.0
+"""How long a new leader may take to become the coordinator."""
+_FAULTS: Final = {
+    errors.NOT_COORDINATOR: "not loaded",
+    errors.COORDINATOR_NOT_AVAILABLE: "not loaded",
+    errors.COORDINATOR_LOAD_IN_PROGRESS: LOADING,
+}
+
+CoordinatorFaults = dict[str, list[int]]
+"""A fault ('not loaded on broker 2') -> the partitions that have it."""
+
+
+def leaders_of(metadata: Metadata, topic: str) -> dict[int, int | None]:
+    """The leader of each partition; empty for a topic that does not exist, or that the user may not describe."""
+    return {
+        partition.partition_index: partition.leader_id if partition.leader_id in metadata.brokers else None
+        for found in metadata.topics
+        if found.name == topic
+        for partition in found.partitions
+    }
+
+
+def offline_coordinators(leaders: Mapping[int, int | None]) -> CoordinatorFaults:
+    offline = sorted(number for number, leader in leaders.items() if leader is None)
+    return {"without a leader": offline} if offline else {}
+
+
+def group_coordinator_faults(
+    cluster: Cluster, leaders: Mapping[int, int | None], skipped: Collection[int], deadline: Deadline
+) -> CoordinatorFaults:
+    """`leaders`: of `__consumer_offsets`. `skipped`: brokers whose failure the caller reports already."""
+    handover, backoff = deadline.at_most(min(_HANDOVER_S, deadline.left_s / 2)), Backoff()
+    while (faults := _probe(cluster, leaders, skipped, deadline)) and not handover.expired:
+        backoff.pause(handover)
+        leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
+    return offline_coordinators(leaders) | faults
+
+
+def _probe(
+    cluster: Cluster, leaders: Mapping[int, int | None], skipped: Collection[int], deadline: Deadline
+) -> CoordinatorFaults:
+    from logctl.wire.messages.describe_groups import DescribeGroupsRequest
+
+    groups: dict[int, list[str]] = {}
+    for number, leader in sorted(leaders.items()):
+        if leader is not None and leader in cluster.brokers and leader not in skipped:
+            groups.setdefault(leader, []).append(_probe_ids(len(leaders))[number])
+    requests = {broker: DescribeGroupsRequest(groups=ids) for broker, ids in groups.items()}
+    gathered = cluster.scatter(requests, deadline.at_most(deadline.left_s / 2))
+    faults: CoordinatorFaults = {}
+    for broker, response in sorted(gathered.answers.items()):
+        for group in response.groups:
+            if group.error_code in _FAULTS:
+                fault = f"{_FAULTS[group.error_code]} on broker {broker}"
+                faults.setdefault(fault, []).append(partition_for(group.group_id, len(leaders)))
+    return faults
+
+
+@cache
+def _probe_ids(partition_count: int) -> dict[int, str]:
+    """A group id for each partition."""
+    ids: dict[int, str] = {}
+    candidates = (f"logctl-probe-{number * 2654435761:x}" for number in count())
+    while len(ids) < partition_count:
+        group_id = next(candidates)
+        ids.setdefault(partition_for(group_id, partition_count), group_id)
+    return ids
+
+
+def listing_failures(noun: str, topic: str, faults: CoordinatorFaults) -> dict[str, LogctlError]:
+    """Why a list of groups or transactions (`noun`) is incomplete."""
+    if not faults:
+        return {}
+    reasons = "; ".join(f"{fault}: {', '.join(map(str, numbers))}" for fault, numbers in faults.items())
+    sentence = f"{noun} may be missing, because {topic} has partitions {reasons}"
+    return {f"topic {topic}": OperationFailed(sentence, "see `logctl cluster health`")}

@@ -1,0 +1,157 @@
+"""Coordinators of groups: find them, and send requests to all of them at once.
+
+Each coordinator gets one request for all of its groups. Groups of a broker that is loading or has just lost the group
+are asked for again, for a few seconds. A broker that cannot be reached fails its own groups only.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any, Final, NamedTuple, TypeVar
+
+from logctl.client.connections import Lost
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.link import Address
+from logctl.client.routing import Cluster, ClusterBroker, refusal
+from logctl.errors import LogctlError, Unreachable
+from logctl.wire import errors
+from logctl.wire.api import BY_NAME
+from logctl.wire.schema import Message
+
+_PATIENCE_S: Final = 5.0
+_FAILOVER_S: Final = 10.0
+_FIRST_FIND_WITH_MANY_KEYS: Final = 4
+_COME_AGAIN: Final = frozenset(
+    (errors.NOT_COORDINATOR, errors.COORDINATOR_NOT_AVAILABLE, errors.COORDINATOR_LOAD_IN_PROGRESS)
+)
+
+T = TypeVar("T")
+
+
+class GroupResult(NamedTuple):
+    """A coordinator's result for one group: an error code, possibly with a message, or an answer."""
+
+    group_id: str
+    code: int
+    message: str | None
+    answer: Any
+
+
+class CoordinatorAnswers(NamedTuple):
+    """By group: what was answered, the refusals that were final, and why there is neither."""
+
+    found: dict[str, Any]
+    refused: dict[str, int]
+    failures: dict[str, LogctlError]
+
+
+def newest(cluster: Cluster, api: str, deadline: Deadline) -> int:
+    """The newest version of an API that the broker of the first connection serves; -1 for none."""
+    return cluster.client.versions(cluster.entrance(deadline)).get(BY_NAME[api].key, (0, -1))[1]
+
+
+class Coordinators:
+    """The coordinators of one cluster's groups, looked up once."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.of: dict[str, ClusterBroker] = {}
+
+    def ask(
+        self,
+        groups: Iterable[str],
+        request: Callable[[list[str]], Message],
+        read: Callable[[Message, Any], Iterable[GroupResult]],
+        deadline: Deadline,
+        *,
+        final: Sequence[int] = (),
+        together: bool = True,
+    ) -> CoordinatorAnswers:
+        """Ask about groups: `request` makes the request for some of them, `read` takes the result of each from the
+        response. Error codes in `final` are left to the caller; `together`: a request may be about several groups."""
+        answers = CoordinatorAnswers({}, {}, {})
+        pending = list(dict.fromkeys(groups))
+        patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
+        failover = deadline.at_most(min(_FAILOVER_S, deadline.left_s / 2))
+        while pending:
+            again: dict[str, LogctlError] = {}
+            self._find(pending, again, answers, deadline)
+            asked = self._asked([group for group in pending if group in self.of], request, together)
+            for result in self._scatter(asked, read, answers, again, deadline):
+                if result.code in _COME_AGAIN:
+                    self.of.pop(result.group_id, None)
+                    again[result.group_id] = refusal(f"group {result.group_id}", result.code, result.message)
+                else:
+                    _take(result, answers, final)
+            limit = failover if any(isinstance(error, Unreachable) for error in again.values()) else patience
+            if again:
+                backoff.pause(limit)
+            if not again or limit.expired:
+                answers.failures.update(again)
+                break
+            pending = list(again)
+        return answers
+
+    def _scatter(
+        self,
+        asked: dict[Any, tuple[Address, Message]],
+        read: Callable[[Message, Any], Iterable[GroupResult]],
+        answers: CoordinatorAnswers,
+        again: dict[str, LogctlError],
+        deadline: Deadline,
+    ) -> Iterator[GroupResult]:
+        """The coordinators' results. One that could not be reached has seen nothing: its groups are asked for again,
+        since another broker takes them over."""
+        gathered = self.cluster.client.scatter(asked, deadline.at_most(deadline.left_s / 2))
+        for names, error in gathered.missing.items():
+            for group in names:
+                self.of.pop(group, None)
+                unseen = isinstance(error, Unreachable) and not isinstance(error, Lost)
+                failure = type(error)(f"group {group}: its coordinator: {error.message}", error.hint)
+                (again if unseen else answers.failures)[group] = failure
+        for names, response in gathered.answers.items():
+            yield from read(asked[names][1], response)
+
+    def _asked(
+        self, groups: list[str], request: Callable[[list[str]], Message], together: bool
+    ) -> dict[Any, tuple[Address, Message]]:
+        """The requests to send, by the groups that each is about."""
+        by_place: dict[Any, list[str]] = {}
+        for group in groups:
+            by_place.setdefault(self.of[group].address if together else group, []).append(group)
+        return {tuple(names): (self.of[names[0]].address, request(names)) for names in by_place.values()}
+
+    def _find(
+        self, groups: list[str], again: dict[str, LogctlError], answers: CoordinatorAnswers, deadline: Deadline
+    ) -> None:
+        """Look up the coordinators that are not known yet."""
+        from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
+
+        wanted = [group for group in groups if group not in self.of]
+        if not wanted:
+            return
+        if newest(self.cluster, "FindCoordinator", deadline) >= _FIRST_FIND_WITH_MANY_KEYS:
+            response = self.cluster.ask(FindCoordinatorRequest(coordinator_keys=wanted), deadline)
+            located = {found.key: found for found in response.coordinators}
+        else:
+            located = {key: self.cluster.ask(FindCoordinatorRequest(key=key), deadline, _no_codes) for key in wanted}
+        for group, found in located.items():
+            if found.error_code:
+                error = refusal(f"coordinator of group {group}", found.error_code, found.error_message)
+                (again if found.error_code in _COME_AGAIN else answers.failures)[group] = error
+            else:
+                self.of[group] = ClusterBroker(found.node_id, Address(found.host, found.port), None)
+
+
+def _no_codes(response: Any) -> tuple[int, ...]:
+    """No error code redirects the request: the caller repeats it by itself."""
+    return ()
+
+
+def _take(result: GroupResult, answers: CoordinatorAnswers, final: Sequence[int]) -> None:
+    if result.code == errors.NONE:
+        answers.found[result.group_id] = result.answer
+    elif result.code in final:
+        answers.refused[result.group_id] = result.code
+    else:
+        answers.failures[result.group_id] = refusal(f"group {result.group_id}", result.code, result.message)

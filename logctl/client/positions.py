@@ -1,0 +1,206 @@
+"""Where in a partition: the places that --from and --to name, and the offsets they turn out to be.
+
+A place is the beginning, the end, an offset, so many records before the end, or a moment in time. `resolve` asks each
+leader once (ListOffsets) and answers offsets; a partition it could not ask is an error, because a consumer that
+silently leaves one out is worse than none.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Callable, Iterable, Mapping
+from enum import Enum
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.durations import parse_duration_s
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster, leaderless, refusal
+from logctl.errors import UsageError
+from logctl.wire import errors
+
+Place = tuple[str, int]
+"""(topic, partition)."""
+
+_ELECTION_S: Final = 10.0
+_LATEST: Final = -1
+_EARLIEST: Final = -2
+
+
+class PositionKind(Enum):
+    BEGINNING = "beginning"
+    END = "end"
+    OFFSET = "offset"
+    BEFORE_END = "before the end"
+    TIME = "time"
+
+
+class Position(NamedTuple):
+    """`value`: the offset, the number of records before the end, or milliseconds since 1970."""
+
+    kind: PositionKind
+    value: int = 0
+
+
+BEGINNING: Final = Position(PositionKind.BEGINNING)
+END: Final = Position(PositionKind.END)
+
+_OFFSET_DIGITS: Final = 12
+
+
+def parse_position(text: str) -> Position:
+    """'beginning', 'end', '42', '-100', '2026-01-31T12:00:00Z', '10m ago', '@1700000000000'. A bare number of 13 digits
+    or more is milliseconds since 1970, since no offset is that large in practice; offset:N and @N are
+    unambiguous.
+
+    Raises UsageError.
+    """
+    word = text.strip()
+    if word in ("beginning", "earliest", "start"):
+        return BEGINNING
+    if word in ("end", "latest"):
+        return END
+    prefix, _, rest = word.rpartition(":")
+    if prefix == "offset" and rest.isascii() and rest.isdigit():
+        return Position(PositionKind.OFFSET, _fitting(rest, text))
+    if re.fullmatch(r"-[0-9]+", word):
+        return Position(PositionKind.BEFORE_END, -_fitting(word, text))
+    if re.fullmatch(r"[0-9]+", word) and len(word) <= _OFFSET_DIGITS:
+        return Position(PositionKind.OFFSET, int(word))
+    try:
+        return Position(PositionKind.TIME, parse_time_ms(word))
+    except _NotATime:
+        raise UsageError(
+            f"{text!r} is not a position in a partition",
+            "write beginning, end, an offset, -N for the last N, or a time like 2026-01-31T12:00:00Z or '10m ago'",
+        ) from None
+
+
+def _fitting(digits: str, text: str) -> int:
+    if len(digits) > 19 or not -(1 << 63) < int(digits) < 1 << 63:
+        raise UsageError(f"{text!r} is larger than any offset or timestamp can be")
+    return int(digits)
+
+
+class _NotATime(UsageError):
+    """The text is none of the forms of a time."""
+
+
+def parse_time_ms(text: str, or_else: str = "") -> int:
+    """A time in milliseconds since 1970: ISO 8601, in UTC when no zone is given, as Apache's tools read it, '10m ago',
+    or '@' and the milliseconds themselves, which need no '@' from 13 digits on. `or_else`: what may be written in this
+    place besides. Raises UsageError."""
+    from datetime import datetime, timezone
+
+    word = text.strip()
+    digits = word.removeprefix("@")
+    if re.fullmatch(r"[0-9]+", digits) and (digits != word or len(digits) > _OFFSET_DIGITS):
+        return _fitting(digits, text)
+    if word.endswith(" ago"):
+        return round((time.time() - parse_duration_s(word.removesuffix(" ago"))) * 1000)
+    try:
+        moment = datetime.fromisoformat(word)
+    except ValueError:
+        forms = f"write a time like 2026-01-31T12:00:00Z, or @ and milliseconds since 1970{or_else}"
+        raise _NotATime(f"{text!r} is not a time", forms) from None
+    if moment.tzinfo is None:
+        moment = moment.replace(tzinfo=timezone.utc)  # noqa: UP017
+    return round(moment.timestamp() * 1000)
+
+
+class Range(NamedTuple):
+    """What a partition holds: the first offset, and the one behind the last that may be read."""
+
+    first: int
+    end: int
+
+
+def ranges(cluster: Cluster, places: Iterable[Place], committed: bool, deadline: Deadline) -> dict[Place, Range]:
+    """First and end offset of each partition; with `committed` the end is the last stable offset."""
+    wanted = list(places)
+    firsts = list_offsets(cluster, dict.fromkeys(wanted, _EARLIEST), committed, deadline)
+    ends = list_offsets(cluster, dict.fromkeys(wanted, _LATEST), committed, deadline)
+    return {place: Range(firsts[place], ends[place]) for place in wanted}
+
+
+def resolve(
+    cluster: Cluster, position: Position, held: Mapping[Place, Range], committed: bool, deadline: Deadline
+) -> dict[Place, int]:
+    """The offset that `position` means in each partition of `held`. Offsets before the first or behind the end are
+    returned unchanged; the caller handles them. BEFORE_END counts offsets here; a consumer counts records."""
+    if position.kind is PositionKind.TIME:
+        at = list_offsets(cluster, dict.fromkeys(held, position.value), committed, deadline)
+        return {place: at[place] if at[place] >= 0 else held[place].end for place in held}
+    choose: dict[PositionKind, Callable[[Range], int]] = {
+        PositionKind.BEGINNING: lambda held: held.first,
+        PositionKind.END: lambda held: held.end,
+        PositionKind.OFFSET: lambda held: position.value,
+        PositionKind.BEFORE_END: lambda held: max(held.first, held.end - position.value),
+    }
+    return {place: choose[position.kind](found) for place, found in held.items()}
+
+
+def list_offsets(
+    cluster: Cluster, timestamps: Mapping[Place, int], committed: bool, deadline: Deadline
+) -> dict[Place, int]:
+    """The offset of the first record at or after each timestamp (ms), or of ListOffsets' special values; -1 for none.
+
+    Moved leaders are followed, and a partition without one is given a few seconds to get it. Raises OperationFailed for
+    a partition without an answer.
+    """
+    found: dict[Place, int] = {}
+    trouble: dict[Place, int] = {}
+    patience, backoff = deadline.at_most(_ELECTION_S), Backoff()
+    while True:
+        open_still = {place: when for place, when in timestamps.items() if place not in found}
+        grouped = cluster.by_leader(open_still)
+        without = grouped.pop(-1, [])
+        requests = {node: offsets_request(places, open_still, committed, deadline) for node, places in grouped.items()}
+        gathered = cluster.scatter(requests, deadline.at_most(deadline.left_s / 2))
+        for response in gathered.answers.values():
+            _take(response, found, trouble)
+        missing = [place for place in timestamps if place not in found]
+        if not missing:
+            return found
+        backoff.pause(patience if without else deadline)
+        if without and patience.expired:
+            raise leaderless(without)
+        if deadline.expired:
+            for error in gathered.missing.values():
+                raise error
+            raise _unresolved(missing[0], trouble)
+        cluster.refresh(deadline, {topic for topic, _ in missing})
+
+
+def offsets_request(places: list[Place], timestamps: Mapping[Place, int], committed: bool, deadline: Deadline) -> Any:
+    from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
+
+    topics: dict[str, list[Any]] = {}
+    for place in places:
+        topic, number = place
+        entry = ListOffsetsPartition(partition_index=number, timestamp=timestamps[place])
+        topics.setdefault(topic, []).append(entry)
+    return ListOffsetsRequest(
+        replica_id=-1,
+        isolation_level=int(committed),
+        topics=[ListOffsetsTopic(name=name, partitions=entries) for name, entries in topics.items()],
+        timeout_ms=int(deadline.left_s * 1000),
+    )
+
+
+def _take(response: Any, found: dict[Place, int], trouble: dict[Place, int]) -> None:
+    for topic in response.topics:
+        for entry in topic.partitions:
+            place = topic.name, entry.partition_index
+            if entry.error_code == errors.NONE:
+                found[place] = entry.offset
+            elif errors.describe(entry.error_code).retriable:
+                trouble[place] = entry.error_code
+            else:
+                raise refusal(f"partition {place[1]} of {place[0]}", entry.error_code)
+
+
+def _unresolved(place: Place, trouble: Mapping[Place, int]) -> Exception:
+    if place in trouble:
+        return refusal(f"partition {place[1]} of {place[0]}", trouble[place])
+    return leaderless([place])

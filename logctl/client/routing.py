@@ -1,0 +1,328 @@
+"""Routes requests to the broker that can answer them, and retries when it was the wrong one.
+
+Theory of operation
+-------------------
+`DESTINATION` has the kind of broker for each API. `Cluster.ask` sends a request there, and repeats it after refreshing
+the metadata while the error code means "not here" or "not yet" and the deadline allows; then the caller gets the last
+response with its errors. A request whose connection broke is repeated only when the broker cannot have received it or
+when it changes nothing; otherwise the caller gets the error that the outcome is unknown.
+
+`Cluster` also keeps the leader of each partition. `leaders` refreshes that; `by_leader` groups partitions so that each
+leader is asked once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from enum import Enum
+from typing import Any, Final, NamedTuple
+
+from logctl.client.connections import Client, Gathered, Lost
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.link import Address, NotOffered
+from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
+from logctl.wire import errors
+from logctl.wire.api import API
+from logctl.wire.schema import Message
+
+
+class Destination(Enum):
+    ANY = "any broker"
+    CONTROLLER = "the controller"
+    LEADER = "the partition's leader"
+    COORDINATOR = "the group's or transaction's coordinator"
+    EACH = "each broker for itself"
+
+
+_BY_DESTINATION: Final = {
+    Destination.CONTROLLER: (
+        "CreateTopics DeleteTopics CreatePartitions AlterPartitionReassignments ListPartitionReassignments "
+        "ElectLeaders UpdateFeatures AlterUserScramCredentials AlterClientQuotas CreateAcls DeleteAcls "
+        "UnregisterBroker AddRaftVoter RemoveRaftVoter CreateDelegationToken RenewDelegationToken "
+        "ExpireDelegationToken"
+    ),
+    Destination.LEADER: (
+        "Produce Fetch ListOffsets DeleteRecords OffsetForLeaderEpoch DescribeProducers WriteTxnMarkers"
+    ),
+    Destination.COORDINATOR: (
+        "OffsetCommit OffsetFetch JoinGroup Heartbeat LeaveGroup SyncGroup DescribeGroups DeleteGroups OffsetDelete "
+        "ConsumerGroupDescribe ShareGroupDescribe StreamsGroupDescribe DescribeShareGroupOffsets "
+        "AlterShareGroupOffsets DeleteShareGroupOffsets DescribeTransactions AddPartitionsToTxn AddOffsetsToTxn "
+        "EndTxn TxnOffsetCommit"
+    ),
+    Destination.EACH: "ListGroups ListTransactions DescribeLogDirs AlterReplicaLogDirs",
+}
+DESTINATION: Final[dict[str, Destination]] = {
+    name: destination for destination, names in _BY_DESTINATION.items() for name in names.split()
+}
+"""APIs that are not named here go to any broker."""
+
+_READS: Final = ("Describe", "List", "Fetch", "Find", "Metadata", "ApiVersions", "OffsetF", "ConsumerGroupD", "InitP")
+
+METADATA_MAX_AGE_S: Final = 5.0
+"""How often a reader or writer that keeps running looks for new partitions."""
+_LEADER_AND_ISR: Final = 4
+_ASKED_AT_MOST: Final = 3
+"""So many brokers are asked for the same, one after the other, while the first ones are silent."""
+_ASK_AGAIN: Final = frozenset(
+    (
+        errors.THROTTLING_QUOTA_EXCEEDED,
+        errors.NOT_CONTROLLER,
+        errors.NOT_COORDINATOR,
+        errors.COORDINATOR_NOT_AVAILABLE,
+        errors.COORDINATOR_LOAD_IN_PROGRESS,
+        errors.NETWORK_EXCEPTION,
+        errors.BROKER_NOT_AVAILABLE,
+    )
+)
+
+
+class NeedsKRaft(NotOffered):
+    """The request has no meaning in a cluster with ZooKeeper."""
+
+
+class ClusterBroker(NamedTuple):
+    node_id: int
+    address: Address
+    rack: str | None
+
+
+class Leader(NamedTuple):
+    """The leader of a partition and its epoch; `node_id` is -1 while there is none."""
+
+    node_id: int
+    epoch: int
+
+
+class Metadata(NamedTuple):
+    """One answer of the cluster about itself: `topics` are the wire's MetadataResponseTopic."""
+
+    cluster_id: str | None
+    controller_id: int
+    brokers: dict[int, ClusterBroker]
+    topics: list[Any]
+
+
+def _refuse_to_ask(purpose: str) -> str:
+    raise UsageError(f"{purpose}: it cannot be asked for here")
+
+
+def _only_reads(request: Message) -> bool:
+    return API[request.api_key].name.startswith(_READS)
+
+
+def top_level(response: Any) -> Iterable[int]:
+    """The error code of the whole response, where it has one."""
+    return (getattr(response, "error_code", errors.NONE),)
+
+
+class Cluster:
+    """A cluster as a caller sees it: ask, and the right broker answers.
+
+    `context`: the name of the context it was opened with, whose inventory lists its machines; `ask_operator`: prompts
+    for a password that a machine requires.
+    """
+
+    def __init__(self, client: Client) -> None:
+        self.client = client
+        self.context: str | None = None
+        self.ask_operator: Callable[[str], str] = _refuse_to_ask
+        self.cluster_id: str | None = None
+        self.controller_id = -1
+        self.brokers: dict[int, ClusterBroker] = {}
+        self.topic_ids: dict[str, bytes] = {}
+        self.leaders: dict[tuple[str, int], Leader] = {}
+        self.derived: dict[str, Any] = {}
+        """What was computed from the last metadata, by name; it goes when other metadata arrives."""
+        self._entrance: Address | None = None
+        self._learnt: tuple[Any, Metadata] | None = None
+
+    # -- asking ------------------------------------------------------------------------------------------------------
+
+    def ask(self, request: Message, deadline: Deadline, codes: Callable[[Any], Iterable[int]] = top_level) -> Any:
+        """Send `request` where its API belongs (any broker or the controller) and answer its response.
+
+        `codes` picks from the response the error codes that may redirect the request. Raises Unreachable, NotOffered,
+        AccessDenied, or DeadlineExceeded when a change was sent and its answer never came.
+        """
+        backoff = Backoff()
+        while True:
+            try:
+                response = self._ask_responsive(request, deadline)
+            except Unreachable as failure:
+                self._recover(request, failure, deadline)
+            else:
+                found = set(codes(response))
+                if deadline.expired or not (found & _ASK_AGAIN):
+                    return response
+                if errors.THROTTLING_QUOTA_EXCEEDED not in found:
+                    self.refresh(deadline)
+            backoff.pause(deadline)
+
+    def _recover(self, request: Message, failure: Unreachable, deadline: Deadline) -> None:
+        """After a lost broker: find another way in, unless the request must not be repeated. Raises then."""
+        if isinstance(failure, Lost) and not _only_reads(request):
+            raise DeadlineExceeded(f"{failure.message}; whether it was carried out is unknown") from failure
+        if self._entrance is None or deadline.expired:
+            raise failure
+        self._entrance = None
+        self.refresh(deadline)
+
+    def _ask_responsive(self, request: Message, deadline: Deadline) -> Any:
+        """Ask the broker that the request belongs to, and others when it is silent: every broker answers reads, and
+        forwards what is the controller's. A change is sent once, over a connection that is ready."""
+        places = self._places(request, deadline)
+        if _only_reads(request):
+            return self.client.ask_one_of(places, request, deadline)
+        return self.client.ask(self.client.entrance(deadline, places), request, deadline)
+
+    def _places(self, request: Message, deadline: Deadline) -> list[Address]:
+        """Where the request belongs, and a few others."""
+        first = self.entrance(deadline)
+        if DESTINATION.get(API[request.api_key].name) is Destination.CONTROLLER:
+            if not self.brokers:
+                self.refresh(deadline)
+            if self.controller_id in self.brokers:
+                first = self.brokers[self.controller_id].address
+        others = [self._entrance, *(broker.address for broker in self.brokers.values())]
+        return list(dict.fromkeys([first, *(other for other in others if other is not None)]))[:_ASKED_AT_MOST]
+
+    def entrance(self, deadline: Deadline) -> Address:
+        """A broker that answers: one of the bootstrap addresses, or one from the metadata when those are gone."""
+        if self._entrance is None:
+            try:
+                self._entrance = self.client.entrance(deadline)
+            except Unreachable as unreachable:
+                self._entrance = self._other_entrance(deadline, unreachable)
+        return self._entrance
+
+    def _other_entrance(self, deadline: Deadline, unreachable: Unreachable) -> Address:
+        known = [broker.address for broker in self.brokers.values() if broker.address not in self.client.bootstrap]
+        if not known or deadline.expired:
+            raise unreachable
+        self.client.bootstrap.extend(known)
+        return self.client.entrance(deadline)
+
+    def scatter(self, requests: Mapping[int, Message], deadline: Deadline) -> Gathered:
+        """Ask several brokers by id at once; those that do not answer in time are named in `missing`."""
+        return self.client.scatter({node: (self.address(node), asked) for node, asked in requests.items()}, deadline)
+
+    def address(self, node_id: int) -> Address:
+        """Where broker `node_id` listens. Raises Unreachable when the cluster does not list it."""
+        broker = self.brokers.get(node_id)
+        if broker is None:
+            raise Unreachable(f"broker {node_id} is not among the brokers the cluster lists")
+        return broker.address
+
+    def offers(self, name: str) -> bool:
+        """Does the broker of the first connection serve this API? Known once it has answered anything."""
+        from logctl.wire.api import BY_NAME
+
+        return self._entrance is not None and BY_NAME[name].key in self.client.versions(self._entrance)
+
+    @property
+    def uses_zookeeper(self) -> bool:
+        """Only brokers under a ZooKeeper controller serve LeaderAndIsr. Known once a broker has answered anything."""
+        served = () if self._entrance is None else self.client.versions(self._entrance)
+        return _LEADER_AND_ISR in served and not self.offers("DescribeQuorum")
+
+    # -- what is where -----------------------------------------------------------------------------------------------
+
+    def refresh(
+        self,
+        deadline: Deadline,
+        topics: Iterable[str] | None = (),
+        topic_ids: Iterable[bytes] = (),
+        *,
+        create: bool = False,
+    ) -> Metadata:
+        """Ask for metadata (of no topic, the named ones, or all with None) and store brokers and leaders.
+
+        By `topic_ids` only of a cluster that names topics by them in its answers (Metadata 12, Apache Kafka 3.1).
+        `create`: a cluster that creates topics by itself shall do so with those that do not exist.
+        """
+        request = _metadata_request(topics, topic_ids, create)
+        entrance = self.entrance(deadline)
+        try:
+            response = self.client.ask_one_of(self._places(request, deadline), request, deadline)
+        except NotOffered:
+            raise OperationFailed(
+                f"{entrance} is not a broker: it does not offer Metadata",
+                "it may be a controller's listener; name a broker's",
+            ) from None
+        except Unreachable:
+            self._entrance = None
+            response = self.client.ask(self.entrance(deadline), request, deadline)
+        return self._learn(response)
+
+    def _learn(self, response: Any) -> Metadata:
+        if self._learnt is not None and self._learnt[0] is response:
+            return self._learnt[1]
+        self.derived.clear()
+        self.cluster_id = response.cluster_id
+        self.controller_id = response.controller_id
+        self.brokers = {
+            broker.node_id: ClusterBroker(broker.node_id, Address(broker.host, broker.port), broker.rack)
+            for broker in response.brokers
+        }
+        for topic in response.topics:
+            if topic.error_code == errors.NONE:
+                self.topic_ids[topic.name] = topic.topic_id
+            for partition in topic.partitions:
+                found = Leader(partition.leader_id, partition.leader_epoch)
+                self.leaders[topic.name, partition.partition_index] = found
+        learnt = Metadata(response.cluster_id, response.controller_id, self.brokers, response.topics)
+        self._learnt = response, learnt
+        return learnt
+
+    def by_leader(self, partitions: Iterable[tuple[str, int]]) -> dict[int, list[tuple[str, int]]]:
+        """Partitions grouped by the broker that leads them; those without a leader under -1."""
+        grouped: dict[int, list[tuple[str, int]]] = {}
+        for place in partitions:
+            leader = self.leaders.get(place, Leader(-1, -1)).node_id
+            grouped.setdefault(leader if leader in self.brokers else -1, []).append(place)
+        return grouped
+
+
+def leaderless(places: Iterable[tuple[str, int]]) -> OperationFailed:
+    """The failure for partitions that no broker leads now: 'partitions 1, 3 of orders have no leader'."""
+    by_topic: dict[str, list[int]] = {}
+    for topic, number in sorted(places):
+        by_topic.setdefault(topic, []).append(number)
+    named = [
+        f"partition{'s' if len(numbers) > 1 else ''} {', '.join(map(str, numbers))} of {topic}"
+        for topic, numbers in by_topic.items()
+    ]
+    several = len(named) > 1 or named[0].startswith("partitions")
+    return OperationFailed(
+        f"{' and '.join(named)} {'have' if several else 'has'} no leader", "see `logctl partition list --offline`"
+    )
+
+
+def _metadata_request(topics: Iterable[str] | None, topic_ids: Iterable[bytes], create: bool) -> Message:
+    from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
+
+    wanted = None if topics is None else [MetadataRequestTopic(name=name) for name in topics]
+    if wanted is not None:
+        wanted += [MetadataRequestTopic(topic_id=topic_id, name=None) for topic_id in topic_ids]
+    return MetadataRequest(topics=wanted, allow_auto_topic_creation=create)
+
+
+_DENIED: Final = frozenset(
+    code for code, info in errors.ERRORS.items() if info.name.endswith("AUTHORIZATION_FAILED")
+) | {errors.SASL_AUTHENTICATION_FAILED, errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED}
+
+
+def refusal(subject: str, code: int, message: str | None = None, hint: str = "") -> LogctlError:
+    """The error that a broker's code means to an operator: `subject: NAME: sentence`."""
+    info = errors.describe(code)
+    sentence = f"{subject}: {info.name}: {message or info.meaning}"
+    kind: type[LogctlError] = OperationFailed
+    if code in _DENIED:
+        kind = AccessDenied
+    elif code == errors.REQUEST_TIMED_OUT:
+        kind = DeadlineExceeded
+    error = kind(sentence, hint)
+    error.kafka_name = info.name
+    error.kafka_message = message or info.meaning
+    return error

@@ -1,0 +1,1 @@
+"""Settings of a node: the catalogue, config files, validation, and changes at run time."""

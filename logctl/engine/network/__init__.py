@@ -1,0 +1,1 @@
+"""Sockets of a node: the event loop, connections of clients and to other nodes, and their limits."""

@@ -1,0 +1,109 @@
+"""Clients above their quota pause: the response leaves at once, and nothing more is read from them until the pause is
+over (KIP-219). Most clients pause by themselves: the response contains the time.
+
+Connections above the quota of their address are closed after the pause, so that a client does not try again at once
+(KIP-612).
+"""
+
+from __future__ import annotations
+
+import socket
+from typing import TYPE_CHECKING, Any, Final
+
+from logctl.engine.broker.produce_fast_path import throttle_last
+from logctl.engine.broker.request import PARKED
+
+if TYPE_CHECKING:
+    from logctl.engine.broker.quotas.client_quotas import QuotaTable
+    from logctl.engine.broker.quotas.usage import QuotaUsage
+    from logctl.engine.broker.request import Request
+    from logctl.engine.network.connection import Connection
+    from logctl.engine.network.server import Server
+
+_PERCENT_PER_NS: Final = 100 / 1e9
+_REFUSED_MAX: Final = 200
+"""Refused connections that are open at the same time; each takes a descriptor."""
+
+
+def count_produced(connection: Connection, table: QuotaTable[QuotaUsage], size: int) -> None:
+    """Count the produce requests of a chunk that took the short way, all at once. The last response has the pause."""
+    now_ms = connection.server.now_ms
+    usage = table.usage(connection.peer, connection.path.client_id, now_ms)
+    pause_ms = usage.record(size, now_ms) if usage is not None else 0
+    if pause_ms:
+        throttle_last(connection.new, connection.doubts, pause_ms)
+        throttle(connection, pause_ms)
+
+
+def count_quick_time(connection: Connection, table: QuotaTable[QuotaUsage], started_ns: int) -> None:
+    """The same for the time that they have taken since `uncounted_ns` was `started_ns`."""
+    server = connection.server
+    usage = table.usage(connection.peer, connection.path.client_id, server.now_ms)
+    pause_ms = 0 if usage is None else _count_time(server, usage, uncounted_ns(server) - started_ns)
+    if pause_ms:
+        throttle_last(connection.new, connection.doubts, pause_ms)
+        throttle(connection, pause_ms)
+
+
+def count_time(server: Server, request: Request[Any], table: QuotaTable[QuotaUsage], used_ns: int, answer: Any) -> None:
+    """Count the time that the broker has taken for a request. Its client pauses, unless the response comes later."""
+    server.counted_ns += used_ns
+    usage = None if request.from_node else table.usage(request.peer, request.client_id, server.now_ms)
+    pause_ms = 0 if usage is None else _count_time(server, usage, used_ns)
+    if answer is not PARKED:
+        request.throttle_ms = max(request.throttle_ms, pause_ms)
+
+
+def uncounted_ns(server: Server) -> int:
+    """Goes on with the work of this thread, but for what `count_time` has counted."""
+    return server.work_ns() - server.counted_ns
+
+
+def _count_time(server: Server, usage: QuotaUsage, used_ns: int) -> int:
+    pause_ms = usage.record(used_ns * _PERCENT_PER_NS, server.now_ms)
+    return min(pause_ms, server.quotas.time_pause_max_ms)
+
+
+def throttle(connection: Connection, pause_ms: int) -> None:
+    """Read nothing more from the client until the pause is over, or a longer one that began before."""
+    loop, pause_s = connection.server.loop, pause_ms / 1000
+    if connection.throttled is not None:
+        if connection.throttled.when() >= loop.time() + pause_s:
+            return
+        connection.throttled.cancel()
+    connection.throttled = loop.call_later(pause_s, _go_on, connection)
+
+
+def _go_on(connection: Connection) -> None:
+    connection.throttled = None
+    connection.server.resume_soon(connection)
+
+
+class RefusedConnections:
+    """Connections that are closed later."""
+
+    def __init__(self) -> None:
+        self._open: dict[socket.socket, None] = {}
+
+    def refuses(self, server: Server, sock: socket.socket, host: str) -> bool:
+        """Whether `host` is above its quota: then it is closed after the pause, or at once when there are many."""
+        pause_ms = server.quotas.count_connection(host, server.now_ms)
+        if not pause_ms:
+            return False
+        server.metrics.connections_refused += 1
+        server.say("limits", f"Refused a connection from {host}, which is above its quota (connection_creation_rate)")
+        if len(self._open) >= _REFUSED_MAX:
+            sock.close()
+        else:
+            self._open[sock] = None
+            server.loop.call_later(pause_ms / 1000, self._close, sock)
+        return True
+
+    def close(self) -> None:
+        """The server ends."""
+        for sock in list(self._open):
+            self._close(sock)
+
+    def _close(self, sock: socket.socket) -> None:
+        self._open.pop(sock, None)
+        sock.close()

@@ -1,0 +1,160 @@
+"""What the nodes of a data folder were started with, so that the next start is the same, whichever engine runs them.
+
+    DATA/options.json    the port of a folder of one node, the format of the diary, the memory of each JVM, the settings
+                         given with -c, and those that a single node was given (`logctl node join -c`)
+
+Written when nodes are started; a start that fails leaves what was there before. Only its owner may read the file:
+settings may hold passwords. Which nodes there are, and their ports, stand in `nodes.json` and `apache/cluster.json`.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, write_private
+
+FILE: Final = "options.json"
+_FORM: Final = 1
+
+
+class StartOptions(NamedTuple):
+    """None and empty mappings where nothing was given. `of_nodes`: settings of single nodes, over those of all."""
+
+    port: int | None = None
+    log_format: str | None = None
+    heap: str | None = None
+    settings: Mapping[str, str] = {}
+    of_nodes: Mapping[int, Mapping[str, str]] = {}
+
+    def of(self, node_id: int) -> dict[str, str]:
+        """The settings of one node."""
+        return {**self.settings, **self.of_nodes.get(node_id, {})}
+
+    def shown(self, node_id: int | None = None) -> dict[str, str]:
+        """The settings of one node, or of all, for people to read: without passwords and keys."""
+        from logctl.security.secrets import HIDDEN, looks_secret
+
+        texts = self.settings if node_id is None else self.of(node_id)
+        return {name: HIDDEN if looks_secret(name) else text for name, text in texts.items()}
+
+    def with_settings(self, given: Mapping[str, str]) -> StartOptions:
+        """The same with these settings for all nodes. What was given last stands last, so that it wins."""
+        others = {name: text for name, text in self.settings.items() if name not in given}
+        return self._replace(settings={**others, **given}, of_nodes=_without(self.of_nodes, given))
+
+    def with_settings_of(self, node_id: int, given: Mapping[str, str]) -> StartOptions:
+        """The same with these settings for one node."""
+        if not given:
+            return self
+        own = {**self.of_nodes.get(node_id, {}), **given}
+        return self._replace(of_nodes={**self.of_nodes, node_id: own})
+
+    def without(self, names: Iterable[str]) -> StartOptions:
+        """The same without these settings. Raises UsageError for one that is not there."""
+        known = {*self.settings, *(name for own in self.of_nodes.values() for name in own)}
+        for name in names:
+            if name not in known:
+                there = ", ".join(sorted(known)) or "none"
+                raise UsageError(f"--unset {name}: the folder remembers no such setting", f"it remembers: {there}")
+        kept = {name: text for name, text in self.settings.items() if name not in set(names)}
+        return self._replace(settings=kept, of_nodes=_without(self.of_nodes, names))
+
+
+def _without(of_nodes: Mapping[int, Mapping[str, str]], names: Iterable[str]) -> dict[int, dict[str, str]]:
+    gone = set(names)
+    left = {
+        node_id: {name: text for name, text in own.items() if name not in gone} for node_id, own in of_nodes.items()
+    }
+    return {node_id: own for node_id, own in left.items() if own}
+
+
+def load(folder: Path) -> StartOptions:
+    """What the folder remembers. Raises OperationFailed when the file cannot be understood."""
+    path = folder / FILE
+    try:
+        said = json.loads(path.read_text(encoding="utf-8"))
+        if said["form"] != _FORM:
+            raise OperationFailed(f"{path} was written by a newer logctl", "use that version")
+        return StartOptions(
+            said["port"],
+            said["log_format"],
+            said["heap"],
+            _with_node_principal(_texts(said["settings"])),
+            {int(node_id): _texts(own) for node_id, own in said["nodes"].items()},
+        )
+    except (FileNotFoundError, NotADirectoryError):
+        return _of_older_version(folder)
+    except (OSError, ValueError, KeyError, TypeError, AttributeError) as problem:
+        raise OperationFailed(
+            f"{path} cannot be read: {problem!r}",
+            "it holds what the nodes of this folder are started with; restore it, or move it away and give the flags "
+            "of `logctl up` again",
+        ) from None
+
+
+def _of_older_version(folder: Path) -> StartOptions:
+    """Before there was the file, Apache Kafka's nodes had their settings and memory in apache/cluster.json. One that
+    cannot be read is reported by the reader of the nodes (engine/apache/layout.py)."""
+    try:
+        said = json.loads((folder / APACHE_FOLDER / APACHE_MEMORY).read_text(encoding="utf-8"))
+        if said["engine"] == "apache":
+            return StartOptions(heap=said["heap"], settings=_texts(said["settings"]))
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+        pass
+    return StartOptions()
+
+
+def _with_node_principal(settings: dict[str, str]) -> dict[str, str]:
+    """Secured folders of an earlier release called their nodes User:node, which a user of that name shared."""
+    names = [f"listener.name.{listener}.ssl.principal.mapping.rules" for listener in ("controller", "internal")]
+    if any(settings.get(name) != "RULE:CN=[^,]*,OU=nodes/node/" for name in names):
+        return settings
+    from logctl.security.node_principal import NODE_PRINCIPAL, NODE_RULE
+
+    before = settings.get("super.users", "").split(";")
+    users = (NODE_PRINCIPAL if user.strip() == "User:node" else user for user in before)
+    return settings | dict.fromkeys(names, NODE_RULE) | {"super.users": ";".join(users)}
+
+
+def _texts(said: Mapping[str, Any]) -> dict[str, str]:
+    return {str(name): str(text) for name, text in said.items()}
+
+
+def save(folder: Path, options: StartOptions) -> None:
+    """Remember them. Raises OperationFailed."""
+    said = {"form": _FORM, **options._asdict()}
+    said["nodes"] = {str(node_id): dict(own) for node_id, own in said.pop("of_nodes").items()}
+    path = folder / FILE
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        write_private(path, json.dumps(said, indent=2) + "\n")
+    except OSError as error:
+        raise OperationFailed(f"{path} cannot be written: {error.strerror}") from error
+
+
+def forget_node(folder: Path, node_id: int) -> None:
+    """Drop the settings of a node that has left."""
+    options = load(folder)
+    if node_id in options.of_nodes:
+        save(folder, options._replace(of_nodes={key: own for key, own in options.of_nodes.items() if key != node_id}))
+
+
+@contextmanager
+def remembered_if_started(folder: Path, options: StartOptions) -> Iterator[None]:
+    """Remember the options while nodes are started with them, so that they are known even when this process is killed;
+    put back what was there when the start fails. Nodes that have run out of time may still come up: nothing is put
+    back then."""
+    before = load(folder)
+    save(folder, options)
+    try:
+        yield
+    except DeadlineExceeded:
+        raise
+    except BaseException:
+        save(folder, before)
+        raise

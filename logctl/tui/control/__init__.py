@@ -1,0 +1,1 @@
+"""The operator's actions and commands, and the jobs that these start."""

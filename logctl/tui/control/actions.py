@@ -1,0 +1,101 @@
+"""What the operator can do: the one registry behind keys, footer, help, palette and completion.
+
+An action of a screen takes the items chosen there: the marked ones, or the one under the cursor. One that changes the
+cluster names its change in `admin/changes/registry`, which makes its form, its plan and its shell command; where
+nothing may be changed it is shown with the reason and refused.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
+
+from logctl.tui.data.collect import Item
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.registry import RegisteredChange
+    from logctl.tui.data.store import ReadingStore
+    from logctl.tui.view import ResourceView
+
+
+class Dashboard(Protocol):
+    """What actions may ask of the application."""
+
+    store: ReadingStore
+    view: ResourceView
+
+    def open(self, view: str, argument: str = "") -> None:
+        """Show another view."""
+
+    def change(self, change: RegisteredChange, arguments: Mapping[str, Any]) -> None:
+        """Open the form of a change with these arguments filled in."""
+
+    def copy(self, text: str) -> None:
+        """Put the text on the clipboard of the operator's terminal."""
+
+    def show(self, title: str, lines: Sequence[str]) -> None:
+        """Show a text on a page of its own."""
+
+    def say(self, sentence: str, *, error: bool = False) -> None:
+        """Show a sentence for some seconds."""
+
+
+Run = Callable[[Dashboard, Sequence[Item]], None]
+
+NOTHING: Final = 0
+ONE: Final = 1
+SOME: Final = 2
+"""How many items an action takes."""
+
+
+class Action(NamedTuple):
+    """`name`: stable, 'topics.delete'. `key`: as a person types it, or ctrl+x; empty for one that only the palette has.
+    `changes`: the noun and verb of the change that it makes; ('audit', 'undo') takes one back. `hint`: whether the
+    footer shows it."""
+
+    name: str
+    title: str
+    run: Run
+    key: str = ""
+    takes: int = NOTHING
+    changes: tuple[str, str] | None = None
+    hint: bool = True
+
+
+def opens(name: str, title: str, view: str, key: str = "", of: str = "name", *, hint: bool = True) -> Action:
+    """Shows another view for the item under the cursor; `of` is the field that the view takes as its argument."""
+    return Action(name, title, lambda dashboard, items: dashboard.open(view, str(items[0][of])), key, ONE, hint=hint)
+
+
+def changes(
+    name: str,
+    title: str,
+    change: tuple[str, str],
+    arguments: Callable[[Sequence[Item]], Mapping[str, Any]] = lambda items: {},
+    key: str = "",
+    takes: int = SOME,
+    *,
+    hint: bool = True,
+) -> Action:
+    """Makes a registered change; `arguments` are what the chosen items say about it. One that is None is left to the
+    operator: it stands among the first of the form, and the cursor is put there."""
+
+    def run(dashboard: Dashboard, items: Sequence[Item]) -> None:
+        from logctl.admin.changes.registry import find
+
+        dashboard.change(find(*change), arguments(items))
+
+    return Action(name, title, run, key, takes, change, hint)
+
+
+def names(argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
+    """The arguments of a change that takes the names of the chosen items."""
+    return lambda items: {argument: [item["name"] for item in items]}
+
+
+def registered() -> Iterator[Action]:
+    """An action for every change that is registered, with an empty form: what has no key on a screen is reached so."""
+    from logctl.admin.changes.registry import changes as every_change
+
+    for one in every_change():
+        yield changes(one.name, one.summary, (one.noun, one.verb), takes=NOTHING, hint=False)

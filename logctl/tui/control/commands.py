@@ -1,0 +1,89 @@
+"""What is typed after ':': a view with what it is about ('partitions orders'), or an action by its words.
+
+Names are completed from the rows of the view that lists them, which are read while the line is open.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cache
+from itertools import islice
+from typing import Final, NamedTuple
+
+from logctl.errors import UsageError
+from logctl.tui.control.actions import Action, registered
+from logctl.tui.data.store import ReadingStore
+from logctl.tui.view import ResourceView, named, view_class
+from logctl.tui.views import VIEWS
+from logctl.tui.widgets.prompt import Match
+
+_NAMES_AT_MOST: Final = 100
+
+
+def parsed(text: str, chosen: str | None, actions: Sequence[Action]) -> Action | tuple[str, str] | None:
+    """An action, or a view with its argument; None for an empty line. `chosen`: the completion on which the cursor was,
+    which counts where the text itself means nothing. Raises UsageError."""
+    words = text.split(maxsplit=1)
+    if not words:
+        return None
+    takes_name = " " in text.lstrip() and named(words[0]) is not None
+    for typed in (chosen, text.strip()) if chosen and takes_name else (text.strip(), chosen or ""):
+        action = next((one for one in _all(actions) if typed in (one.name, one.title)), None)
+        if action is not None:
+            return action
+        if typed and (view := named(typed.split()[0])) is not None:
+            return view, typed.partition(" ")[2].strip()
+    raise UsageError(f"{text!r} is neither a view nor an action", "press ? for the list")
+
+
+def completions(text: str, actions: Sequence[Action]) -> list[Match]:
+    """What the text may mean: views first, then actions, those that begin with it before those that contain it."""
+    wanted = text.strip().lower()
+    if not wanted:
+        return [Match(name, entry.about) for name, entry in VIEWS.items()]
+    known = [Match(name, entry.about) for name, entry in VIEWS.items()]
+    known += [Match(action.name, action.title) for action in _all(actions)]
+    short = [Match(name, entry.about) for name, entry in VIEWS.items() if wanted in entry.aliases]
+    begin = [match for match in known if match.text.startswith(wanted)]
+    words = wanted.split()
+    contain = [match for match in known if all(word in f"{match.text} {match.about}".lower() for word in words)]
+    return list({match.text: match for match in [*short, *begin, *contain]}.values())
+
+
+class NameCompletion(NamedTuple):
+    """What a view is about is being typed: `typed` of a name that `lister` lists, behind `before`."""
+
+    before: str
+    typed: str
+    lister: ResourceView
+
+    @classmethod
+    def of(cls, text: str, store: ReadingStore) -> NameCompletion | None:
+        """None where the text does not name a view and a blank, or the view takes no name."""
+        word, blank, rest = text.lstrip().partition(" ")
+        view = named(word) if blank else None
+        if view is None:
+            return None
+        rest = rest.lstrip()
+        for before, lister in sorted(VIEWS[view].named_in.items(), reverse=True):
+            if rest.startswith(before):
+                return cls(f"{word} {before}", rest.removeprefix(before).rstrip(), view_class(lister)(store))
+        return None
+
+    def matches(self) -> list[Match]:
+        """The name that is typed, those that begin with it, and those that contain it."""
+        items = self.lister.items()
+        names = [self.lister.argument_for(item) for item in items if not self.lister.internal(item)]
+        begin = sorted(name for name in names if name.startswith(self.typed))
+        contain = (name for name in names if self.typed in name and not name.startswith(self.typed))
+        return [Match(f"{self.before}{name}") for name in islice((*begin, *contain), _NAMES_AT_MOST)]
+
+
+def _all(actions: Sequence[Action]) -> list[Action]:
+    own = {action.name for action in actions}
+    return [*actions, *(action for action in _registered() if action.name not in own)]
+
+
+@cache
+def _registered() -> tuple[Action, ...]:
+    return tuple(registered())

@@ -1,0 +1,153 @@
+"""Actions of every view: moving, marking, sorting, filtering, copying and leaving."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from logctl.tui.control.actions import NOTHING, ONE, Action, Dashboard
+from logctl.tui.data.collect import Item
+
+if TYPE_CHECKING:
+    from logctl.tui.app import DashboardApp
+    from logctl.tui.widgets.table import ItemTable
+
+
+def _app(run: Callable[[DashboardApp], object]) -> Callable[[Dashboard, Sequence[Item]], None]:
+    return lambda dashboard, items: cast(None, run(cast("DashboardApp", dashboard)))
+
+
+def _table(run: Callable[[ItemTable], object]) -> Callable[[Dashboard, Sequence[Item]], None]:
+    """Does nothing where the view has no table."""
+
+    def act(app: DashboardApp) -> None:
+        if app.table is not None:
+            run(app.table)
+            app.collector.visible = [item["name"] for item in app.table.window]
+            app.call_next(app.refresh_bars)  # the rows are as they were
+
+    return _app(act)
+
+
+def _sort(step: int) -> Callable[[ItemTable], None]:
+    """Sort by the next column, or the one before."""
+
+    def run(table: ItemTable) -> None:
+        titles = [None, *(column.title for column in table.columns if column.title not in table.left_out)]
+        title, _ = table.sorted_by
+        place = titles.index(title) if title in titles else 0
+        chosen = titles[(place + step) % len(titles)]
+        number = any(column.title == chosen and column.number for column in table.columns)
+        table.sort(chosen, descending=number)
+
+    return run
+
+
+def _flip(table: ItemTable) -> None:
+    title, descending = table.sorted_by
+    table.sort(title, descending=not descending)
+
+
+def _mark(table: ItemTable) -> None:
+    table.mark()
+    table.move(1)
+
+
+def _toggle(attribute: str, *, columns: bool = False) -> Callable[[DashboardApp], None]:
+    def run(app: DashboardApp) -> None:
+        setattr(app, attribute, not getattr(app, attribute))
+        app.show_rows(columns=columns)
+        app.refresh_soon()
+
+    return run
+
+
+def _pace(factor: float) -> Callable[[DashboardApp], None]:
+    def run(app: DashboardApp) -> None:
+        app.collector.pace = min(64.0, max(0.25, app.collector.pace * factor))
+        app.say(f"reading at {app.collector.pace:g} times the usual interval")
+
+    return run
+
+
+def _freeze(app: DashboardApp) -> None:
+    app.collector.freeze(not app.collector.frozen)
+    app.refresh_soon()
+
+
+def _copy_name(dashboard: Dashboard, items: Sequence[Item]) -> None:
+    dashboard.copy("\n".join(str(item["name"]) for item in items))
+
+
+def _copy_command(app: DashboardApp) -> None:
+    command = app.view.command() if app.view.local else app.shell_command(app.view.command())
+    if command:
+        app.copy(command)
+    else:
+        app.say("no command of the shell shows this")
+
+
+def _details(dashboard: Dashboard, items: Sequence[Item]) -> None:
+    from logctl.admin.listings.units import UNKNOWN
+
+    def lines(value: Any, indent: str = "") -> list[str]:
+        if isinstance(value, dict):
+            width = max([len(str(name)) for name in value] or [0])
+            found = []
+            for name, one in value.items():
+                if isinstance(one, dict | list) and one and not all(isinstance(each, int | str) for each in one):
+                    found += [f"{indent}{name}", *lines(one, indent + "  ")]
+                else:
+                    found.append(f"{indent}{name!s:{width}}  {_plain(one)}")
+            return found
+        return [line for one in value for line in [*lines(one, indent), ""]]
+
+    def _plain(value: Any) -> str:
+        if isinstance(value, list):
+            return ", ".join(map(str, value)) or UNKNOWN
+        if isinstance(value, dict):
+            return ", ".join(f"{name}={one}" for name, one in value.items()) or UNKNOWN
+        return UNKNOWN if value is None else str(value)
+
+    dashboard.show(str(items[0]["name"]), lines(dict(dashboard.view.details(items[0]))))
+
+
+ACTIONS: Final[Sequence[Action]] = (
+    Action("go", "Go to a view, or run an action", _app(lambda app: app.prompt(":")), ":|ctrl+p"),
+    Action("filter", "Filter the rows", _app(lambda app: app.prompt("/")), "/"),
+    Action("back", "Back", _app(lambda app: app.escape()), "escape|[", hint=False),
+    Action("leave", "Back, or quit from the first view", _app(lambda app: app.leave()), "q", hint=False),
+    Action("forward", "Forward", _app(lambda app: app.forward()), "]", hint=False),
+    Action("details", "Show all fields", _details, "d|y|enter", ONE, hint=False),
+    Action("down", "Next row", _table(lambda table: table.move(1)), "j|down", hint=False),
+    Action("up", "Row before", _table(lambda table: table.move(-1)), "k|up", hint=False),
+    Action("page-down", "Next page", _table(lambda table: table.move(table.lines)), "pagedown|ctrl+f", hint=False),
+    Action("page-up", "Page before", _table(lambda table: table.move(-table.lines)), "pageup|ctrl+u", hint=False),
+    Action("first", "First row", _table(lambda table: table.go_to(0)), "g|home", hint=False),
+    Action("last", "Last row", _table(lambda table: table.go_to(len(table.shown))), "G|end", hint=False),
+    Action("mark", "Mark the row", _table(_mark), "space", hint=False),
+    Action(
+        "mark-all",
+        "Mark all rows shown",
+        _table(lambda table: table.mark([one["name"] for one in table.shown])),
+        "V",
+        hint=False,
+    ),
+    Action("unmark", "Unmark all", _table(lambda table: table.unmark()), "U", hint=False),
+    Action("sort-next", "Sort by the next column", _table(_sort(1)), ">", hint=False),
+    Action("sort-before", "Sort by the column before", _table(_sort(-1)), "<", hint=False),
+    Action("sort-flip", "Sort in the other direction", _table(_flip), "o", hint=False),
+    Action("faults", "Only rows with faults", _app(_toggle("faults_only")), "z", hint=False),
+    Action("internal", "The cluster's own topics and groups too", _app(_toggle("internal")), "i", hint=False),
+    Action("wide", "All columns", _app(_toggle("wide", columns=True)), "w", hint=False),
+    Action("refresh", "Read now", _app(lambda app: app.collector.read_now()), "r", hint=False),
+    Action("freeze", "Stop reading, or go on", _app(_freeze), "p", hint=False),
+    Action("slower", "Read half as often", _app(_pace(2)), "-", hint=False),
+    Action("faster", "Read twice as often", _app(_pace(0.5)), "+", hint=False),
+    Action("copy", "Copy the names", _copy_name, "c", ONE, hint=False),
+    Action("copy-command", "Copy the shell command for this", _app(_copy_command), "C", hint=False),
+    Action("help", "Keys and commands", _app(lambda app: app.open("help")), "?", hint=False),
+    Action("quit", "Quit", _app(lambda app: app.call_later(app.action_quit)), "Q|ctrl+q", hint=False),
+)
+
+assert all(action.takes in (NOTHING, ONE) for action in ACTIONS)

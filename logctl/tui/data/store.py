@@ -1,0 +1,58 @@
+"""The newest reading of each source. Only the thread of the screen uses it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from types import MappingProxyType
+from typing import Any, Final
+
+from logctl.tui.data.collect import Item, Reading, ReadItems
+
+_EMPTY: Final = ReadItems(())
+_NO_ITEMS: Final[Mapping[str, Item]] = MappingProxyType({})
+
+
+class ReadingStore:
+    """`now_s`: the clock that ages are counted by, in seconds since 1970; a replay has its own."""
+
+    def __init__(self, now_s: Callable[[], float] = time.time) -> None:
+        self.now_s = now_s
+        self._readings: dict[str, Reading] = {}
+        self._by_name: dict[str, Mapping[str, Item]] = {}
+        """Items by source and name: a table that is sorted by a figure looks up one for each row."""
+
+    def put(self, reading: Reading) -> None:
+        """Take the place of the source's last reading."""
+        self._readings[reading.source] = reading
+        self._by_name[reading.source] = _NO_ITEMS if reading.value is None else reading.value.by_name
+
+    def reading(self, source: str) -> Reading:
+        """The newest of a source; an empty one before its first read ends."""
+        return self._readings.get(source) or Reading(source)
+
+    def value(self, source: str) -> ReadItems:
+        """What the source found last."""
+        return self.reading(source).value or _EMPTY
+
+    def items(self, source: str) -> Sequence[Item]:
+        """The items that the source found last."""
+        return self.value(source).items
+
+    def item(self, source: str, name: str) -> Item | None:
+        """One item of a source, by its name."""
+        return self._by_name.get(source, _NO_ITEMS).get(name)
+
+    def fact(self, source: str, name: str) -> Any:
+        """A fact that the source found about the whole; None where it is not known."""
+        return self.value(source).facts.get(name)
+
+    def age_s(self, source: str) -> float | None:
+        """How old the source's value is; None where there is none."""
+        read_s = self.reading(source).read_s
+        return None if read_s is None else max(0.0, self.now_s() - read_s)
+
+    def clear(self) -> None:
+        """Forget everything: another cluster is shown."""
+        self._readings.clear()
+        self._by_name.clear()

@@ -1,0 +1,1 @@
+"""Screens that open over a view: questions, changes and long texts."""

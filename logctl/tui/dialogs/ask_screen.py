@@ -1,0 +1,84 @@
+"""One line that is asked for: a position, a file, a topic. What is wrong with it is shown while it is typed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from textual import events
+from textual.app import ComposeResult
+from textual.containers import Vertical
+from textual.widgets import Input, Static
+
+from logctl.admin.listings.text import neutral
+from logctl.errors import LogctlError
+from logctl.tui.dialogs.dialog import Dialog
+
+Check = Callable[[str], object]
+"""Raises LogctlError for a text that cannot be taken."""
+Take = Callable[[str, bool], str]
+"""Takes the text. Answers a question where it needs a confirmation, and is then called again with True."""
+
+
+class AskScreen(Dialog[None]):
+    """`lines` explain what can be typed."""
+
+    def __init__(self, title: str, lines: Sequence[str], take: Take, check: Check = str, text: str = "") -> None:
+        super().__init__()
+        self._heading = neutral(title)
+        self._lines = lines
+        self._take = take
+        self._check = check
+        self._text = text
+        self._asked_for: str | None = None
+        """The text that the next enter confirms."""
+
+    def compose(self) -> ComposeResult:
+        with Vertical(classes="dialog"):
+            yield Static(self._heading, classes="title", markup=False)
+            yield Static("\n".join(self._lines), classes="help", markup=False)
+            yield Input(self._text, compact=True, select_on_focus=False)
+            yield Static(classes="problem", markup=False)
+            yield Static("enter go ahead   escape cancel", classes="keys", markup=False)
+
+    def on_mount(self) -> None:
+        self.query_one(Input).focus()
+
+    def on_input_changed(self, event: Input.Changed) -> None:
+        event.stop()
+        self._asked_for = None
+        problem = ""
+        if event.value.strip():
+            try:
+                self._check(event.value.strip())
+            except LogctlError as error:
+                problem = _sentence(error)
+        self._tell(problem)
+
+    def on_input_submitted(self, event: Input.Submitted) -> None:
+        event.stop()
+        text = event.value.strip()
+        if not text:
+            return
+        try:
+            self._check(text)
+            question = self._take(text, text == self._asked_for)
+        except LogctlError as error:
+            self._tell(_sentence(error))
+            return
+        if question:
+            self._asked_for = text
+            self._tell(question)
+        else:
+            self.dismiss()
+
+    def on_key(self, event: events.Key) -> None:
+        if event.key == "escape":
+            event.stop()
+            self.dismiss()
+
+    def _tell(self, sentence: str) -> None:
+        self.query_one(".problem", Static).update(neutral(sentence))
+
+
+def _sentence(error: LogctlError) -> str:
+    return f"{error.message}: {error.hint}" if error.hint else error.message

@@ -1,0 +1,244 @@
+"""The records of one topic beside the screen: one operation at a time, each in a thread with a connection.
+
+Theory of operation
+-------------------
+An operation is a function of `admin/records/browse` that yields pages. Its thread keeps the newest page with the rows
+of the table, which are made there too, and calls `changed` at most ten times a second. A new operation stops the one
+before, whose pages are dropped. Only the thread of the screen begins operations.
+
+Records are masked before anything else sees them. A search narrows what an operation delivers; it begins again where
+the operator went last: from the end it looks at older and older records, from any other position at newer ones.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.contexts.record_settings import record_settings
+from logctl.admin.records.browse import (
+    BrowsedRecord,
+    Keep,
+    RecordPage,
+    TopicScan,
+    at_position,
+    follow,
+    newer,
+    older,
+    read_record,
+)
+from logctl.admin.records.record_view import record_view
+from logctl.admin.records.search import parse_search
+from logctl.client.positions import END, Position, PositionKind, parse_position
+from logctl.errors import Cancelled, LogctlError, OperationFailed
+from logctl.tui.records.record_rows import row
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.tui.data.cluster import ShownCluster
+    from logctl.tui.data.collect import Collector, Item
+
+Pages = Callable[[TopicScan], Iterator[RecordPage]]
+
+_TOLD_EVERY_S: Final = 0.1
+
+
+class _Operation:
+    """One operation. It may be stopped before it has a session."""
+
+    def __init__(self, pages: Pages, keep: Keep | None) -> None:
+        self.pages = pages
+        self.keep = keep
+        self.is_stopped = False
+        self._session: Session | None = None
+
+    def begin(self, session: Session) -> None:
+        self._session = session
+        self.check()
+
+    def check(self) -> None:
+        if self.is_stopped:
+            raise Cancelled("reading was stopped")
+
+    def stop(self) -> None:
+        self.is_stopped = True
+        if self._session is not None:
+            self._session.deadline.cancel()
+
+
+class TopicBrowsing:
+    """The screen reads its attributes; `changed` is called in other threads when they have changed."""
+
+    def __init__(self, topic: str, partition: int | None, cluster: ShownCluster, collector: Collector) -> None:
+        """Raises UsageError for settings of the context that cannot be used: nothing is shown unmasked."""
+        settings = record_settings(cluster.target, cluster.approach)
+        self.topic = topic
+        self.partition = partition
+        self.masks = settings.masks
+        self.decoder, self.masked = record_view(*settings)
+        self.page = RecordPage()
+        self.items: Sequence[Item] = ()
+        self.error: LogctlError | None = None
+        self.is_running = False
+        self.is_following = False
+        self.newest_last = True
+        """Whether the cursor belongs on the last record of the page."""
+        self.number = 0
+        """Counts the operations."""
+        self.search_text = ""
+        self.changed: Callable[[], None] = lambda: None
+        self._collector = collector
+        self._keep: Keep | None = None
+        self._position = END
+        self._unsearched = RecordPage(), True
+        """The page before the search, and `newest_last` of it."""
+        self._operation: _Operation | None = None
+        self._rows: dict[str, Item] = {}
+        self._again: Callable[[], None] = self.start
+
+    # -- what the operator does ----------------------------------------------------------------------------------------
+
+    def start(self, text: str = "end") -> None:
+        """Go to a position. Raises UsageError."""
+        self._go(parse_position(text))
+
+    def older(self) -> None:
+        """The records before those of the page."""
+        page = self.page
+        self._begin(lambda scan: older(scan, page), newest_last=True)
+
+    def newer(self) -> None:
+        """The records behind those of the page."""
+        page = self.page
+        self._begin(lambda scan: newer(scan, page), newest_last=False)
+
+    def follow(self) -> None:
+        """Add new records as they come; called again, stop that."""
+        if self.is_following:
+            self.stop()
+            return
+        page = self.page
+        if page.held and page.is_last:
+            self._begin(lambda scan: follow(scan, page), newest_last=True, following=True)
+            return
+
+        def from_end(scan: TopicScan) -> Iterator[RecordPage]:
+            last = page
+            for last in at_position(scan._replace(keep=None) if scan.keep else scan, END):  # noqa: B007
+                pass
+            kept = last.records if scan.keep is None else [one for one in last.records if scan.keep(one.record)]
+            yield from follow(scan, last._replace(records=kept))
+
+        self._begin(from_end, newest_last=True, following=True)
+
+    def again(self) -> None:
+        """Repeat the last operation."""
+        self._again()
+
+    def stop(self) -> None:
+        """End the operation; what was found stays."""
+        if self._operation is not None:
+            self._operation.stop()
+        self.is_running = self.is_following = False
+        self.changed()
+
+    def check_search(self, text: str) -> None:
+        """Raises UsageError for a search that cannot be read."""
+        parse_search(text, self.decoder.structure)
+
+    def search(self, text: str) -> None:
+        """Look for other records. An empty text returns to the page before the search. Raises UsageError."""
+        if text == self.search_text:
+            return
+        self._keep = parse_search(text, self.decoder.structure)
+        if not self.search_text:
+            self._unsearched = self.page, self.newest_last
+        self.search_text = text
+        (before, newest_last), following = self._unsearched, self.is_following
+        if self._keep is None and before.held and not following:
+            self.stop()
+            self._take(before)
+            self.number, self.newest_last = self.number + 1, newest_last
+            self.changed()
+        elif following:
+            self.is_following = False
+            self.page = RecordPage()
+            self.follow()
+        else:
+            self._go(self._position)
+
+    def whole(self, session: Session, one: BrowsedRecord) -> BrowsedRecord:
+        """The record, read again where only its beginning was kept. Called in worker threads."""
+        if not one.is_cut:
+            return one
+        scan = TopicScan(session.cluster, self.topic, session.deadline, prepare=self.masked)
+        return read_record(scan, one.partition, one.record.offset)
+
+    # -- operations ----------------------------------------------------------------------------------------------------
+
+    def _go(self, position: Position) -> None:
+        self._position = position
+        backwards = position.kind in (PositionKind.END, PositionKind.BEFORE_END)
+        self._begin(lambda scan: at_position(scan, position), newest_last=backwards)
+
+    def _begin(self, pages: Pages, *, newest_last: bool, following: bool = False) -> None:
+        if self._operation is not None:
+            self._operation.stop()
+        self.number += 1
+        self.error = None
+        self.is_running, self.is_following, self.newest_last = True, following, newest_last
+        self._again = lambda: self._begin(pages, newest_last=newest_last, following=following)
+        operation = self._operation = _Operation(pages, self._keep)
+        threading.Thread(target=self._work, args=(operation,), name=f"browse {self.topic}", daemon=True).start()
+        self.changed()
+
+    def _work(self, operation: _Operation) -> None:
+        connection = None
+        try:
+            connection = self._collector.take_connection()
+            session = connection.session.renewed()
+            operation.begin(session)
+            scan = TopicScan(
+                session.cluster, self.topic, session.deadline, self.partition, self.masked, operation.keep
+            )
+            self._show(operation, operation.pages(scan))
+            self._collector.return_connection(connection)
+            connection = None
+        except Exception as error:  # the screen shows it
+            self._failed(operation, error)
+        finally:
+            if connection is not None:
+                connection.close()  # an answer may still be on its way
+
+    def _show(self, operation: _Operation, pages: Iterator[RecordPage]) -> None:
+        told_s, last = 0.0, None
+        for last in pages:
+            operation.check()
+            if self.is_following:  # the next page may be long in coming, so each one is shown
+                time.sleep(max(0.0, told_s + _TOLD_EVERY_S - time.monotonic()))
+            if time.monotonic() - told_s >= _TOLD_EVERY_S:
+                self._take(last)
+                told_s = time.monotonic()
+                self.changed()
+        operation.check()
+        if last is not None:
+            self._take(last)
+        self.is_running = False
+        self.changed()
+
+    def _take(self, page: RecordPage) -> None:
+        """Keep a page with its rows; those of the page before are used again."""
+        rows = {}
+        for one in page.records:
+            name = f"{one.partition}:{one.record.offset}"
+            rows[name] = self._rows.get(name) or row(name, one, self.decoder)
+        self._rows, self.items, self.page = rows, list(rows.values()), page
+
+    def _failed(self, operation: _Operation, error: Exception) -> None:
+        if operation.is_stopped:
+            return
+        self.error = error if isinstance(error, LogctlError) else OperationFailed(f"{type(error).__name__}: {error}")
+        self.is_running = self.is_following = False
+        self.changed()

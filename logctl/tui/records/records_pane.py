@@ -1,0 +1,182 @@
+"""The body of the view of messages: the table of records, and a line that says how far reading is."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from rich.cells import cell_len, set_cell_size
+from textual.app import ComposeResult
+from textual.containers import Vertical
+from textual.message import Message
+from textual.timer import Timer
+from textual.widgets import Static
+
+from logctl.admin.listings.cells import counted
+from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import rate_count_text
+from logctl.errors import LogctlError
+from logctl.tui.records.browsing import TopicBrowsing
+from logctl.tui.records.record_rows import record_columns
+from logctl.tui.widgets.table import ItemTable, PaintedLine
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from logctl.tui.app import DashboardApp
+    from logctl.tui.data.collect import Item
+    from logctl.tui.screens.messages import Messages
+    from logctl.tui.widgets.columns import TableColumn
+
+_TYPING_PAUSE_S: Final = 0.3
+"""A search begins when nothing was typed for so long."""
+_WIDE_CELLS: Final = 100
+
+
+class RecordTable(ItemTable):
+    """Its filter searches the topic, and not only the rows."""
+
+    def __init__(self, browsing: TopicBrowsing) -> None:
+        super().__init__(record_columns(), id="table")
+        self._browsing = browsing
+        self._operation = 0
+        self._timer: Timer | None = None
+
+    def show(self, items: Sequence[Item], columns: Sequence[TableColumn] | None = None) -> None:
+        """The cursor goes to the newest record of a page that was read backwards, and stays there while new ones
+        come."""
+        browsing = self._browsing
+        is_at_end = self.current is None or self.current is self.shown[-1]
+        is_new = browsing.number != self._operation
+        before = len(self.shown)
+        super().show(items, columns)
+        if not self.shown:
+            return
+        if is_new:
+            self._operation = browsing.number
+            self.go_to(len(self.shown) if browsing.newest_last else 0)
+        elif browsing.is_following and is_at_end:
+            self.go_to(len(self.shown))
+        elif len(self.shown) != before:
+            self.move(0)  # what came in front has moved its line
+
+    def filter(self, text: str) -> None:
+        """Search for it once nothing more is typed. Raises UsageError for one that cannot be read."""
+        self._browsing.check_search(text)
+        if self._timer is not None:
+            self._timer.stop()
+        if text:
+            self._timer = self.set_timer(_TYPING_PAUSE_S, lambda: self._browsing.search(text))
+        else:
+            self._browsing.search("")
+
+    def on_resize(self) -> None:
+        """A narrow window has room for the beginning of the value in place of size and headers."""
+        is_narrow = self.size.width < _WIDE_CELLS
+        self._columns = tuple(one for one in record_columns() if not (is_narrow and one.title in ("SIZE", "HEADERS")))
+        super().on_resize()
+
+    def _line(self, index: int) -> PaintedLine | None:
+        """Of a value that is too long its beginning is shown."""
+        line = super()._line(index)
+        if line is None:
+            return None
+        return line._replace(texts=tuple(map(_beginning, line.texts, self._widths)))
+
+
+def _beginning(text: str, width: int) -> str:
+    return text if cell_len(text) <= width else f"{set_cell_size(text, width - 1)}…"
+
+
+class RecordsPane(Vertical):
+    """Reads while it is on the screen."""
+
+    class PageChanged(Message):
+        """There are other records, or reading got further."""
+
+    def __init__(self, view: Messages) -> None:
+        super().__init__(classes="live")
+        self._view = view
+        self._problem: LogctlError | None = None
+
+    @property
+    def dashboard(self) -> DashboardApp:
+        return cast("DashboardApp", self.app)
+
+    def compose(self) -> ComposeResult:
+        app, view = self.dashboard, self._view
+        if app.cluster is None:
+            yield Static("a recording has no records", markup=False)
+            return
+        try:
+            browsing = view.browsing = TopicBrowsing(view.topic, view.partition, app.cluster, app.collector)
+        except LogctlError as error:
+            yield Static(neutral(f"{error.message}; {error.hint}" if error.hint else error.message), markup=False)
+            return
+        browsing.changed = lambda: cast(None, self.post_message(self.PageChanged()))
+        yield RecordTable(browsing)
+        yield Static(id="progress", classes="bar", markup=False)
+
+    def on_mount(self) -> None:
+        browsing = self._view.browsing
+        if browsing is None:
+            return
+        self.query_one(RecordTable).focus()
+        if self.dashboard.filter_text:
+            browsing.search(self.dashboard.filter_text)
+        else:
+            browsing.start(self._view.position)
+
+    def on_unmount(self) -> None:
+        if self._view.browsing is not None:
+            self._view.browsing.stop()
+
+    def on_records_pane_page_changed(self) -> None:
+        self.dashboard.refresh_soon()
+
+    def refresh_from_store(self) -> None:
+        """Called with the rows of the table."""
+        if self._view.browsing is not None:
+            line, text = self.query_one("#progress", Static), progress_text(self._view.browsing)
+            if line.content != text:
+                line.update(text, layout=False)
+
+    def focus(self, scroll_visible: bool = True) -> Any:
+        """The table gets the focus."""
+        for table in self.query(RecordTable):
+            table.focus(scroll_visible)
+        return self
+
+
+def progress_text(browsing: TopicBrowsing) -> str:
+    """What is done, how far it is, and what can be done about it."""
+    page, done = browsing.page, browsing.page.progress
+    if browsing.error is not None:
+        said = [browsing.error.message, browsing.error.hint, "r reads again"]
+        return neutral("; ".join(filter(None, said)))
+    parts = []
+    if browsing.search_text:
+        rate = rate_count_text(done.records / done.seconds, "records") if done.seconds > 0 else ""
+        covered = f"searched {done.covered:,} of {done.total:,} offsets" if done.total else "searching"
+        found = f"{counted(done.records, 'record')}, {done.matched:,} match"
+        parts.append(", ".join(filter(None, (covered, found, rate))))
+    if browsing.is_following:
+        parts.append("following new records, f stops")
+    elif browsing.is_running:
+        parts.append("reading, x stops")
+    elif page.held and not (browsing.search_text and page.is_first and page.is_last):
+        parts.append(_where(browsing))
+    if browsing.masks:
+        parts.append(f"masked: {' '.join(browsing.masks)}")
+    parts += page.notices[-1:]
+    return neutral("; ".join(parts))
+
+
+def _where(browsing: TopicBrowsing) -> str:
+    page = browsing.page
+    if not page.records and not browsing.search_text:
+        return "there are no records here"
+    if page.is_first and page.is_last:
+        return "all records"
+    if page.is_last:
+        return "the last records, b goes to older ones"
+    return "the first records, n goes to newer ones" if page.is_first else "b goes to older records, n to newer ones"

@@ -1,0 +1,1 @@
+"""The terminal below Textual: the first frame, the driver, and keys typed ahead."""

@@ -1,0 +1,160 @@
+"""Columns of a table: the text, value and style of a cell, and which columns a narrow window leaves out."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from rich.cells import cell_len, set_cell_size
+
+from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import UNKNOWN
+from logctl.tui.data.collect import Item
+
+if TYPE_CHECKING:
+    from logctl.admin.listings.columns import Column
+    from logctl.tui.data.store import ReadingStore
+
+GAP: Final = 2
+"""Blank cells between two columns."""
+
+ALERT: Final = "alert"
+WARNING: Final = "warning"
+GOOD: Final = "good"
+MUTED: Final = "muted"
+"""Styles of cells."""
+
+NOT_READ: Final = "…"
+"""Stands for a figure that was not read yet."""
+REFUSED: Final = "?"
+"""Stands for a figure that could not be read; the error is in the status line."""
+
+
+class TableColumn(NamedTuple):
+    """`text`: what the cell shows; `value`: what it is sorted and compared by; `style`: ALERT, WARNING, GOOD, MUTED or
+    nothing. `spare`: the column with the highest is the first that a narrow window leaves out. `wide`: shown only with
+    all columns. `field`: of the item, where the column shows nothing but that; a filter searches these.
+    `least`: cells that a name has before columns are left out for it."""
+
+    title: str
+    text: Callable[[Item], str]
+    value: Callable[[Item], Any]
+    number: bool = False
+    spare: int = 0
+    wide: bool = False
+    style: Callable[[Item], str] = lambda item: ""
+    field: str = ""
+    least: int = 16
+
+
+def listed(column: Column, style: Callable[[Item], str] = lambda item: "") -> TableColumn:
+    """A column of a listing."""
+    cell = column.cell
+    return TableColumn(
+        column.title,
+        lambda item: _shown(cell(item)),
+        column.value or cell,
+        column.number,
+        column.spare,
+        column.wide,
+        style,
+        column.field,
+    )
+
+
+def all_listed(
+    columns: Sequence[Column], styles: Mapping[str, Callable[[Item], str]] | None = None
+) -> list[TableColumn]:
+    """The columns of a listing. `styles`: by title."""
+    return [listed(column, (styles or {}).get(column.title, lambda item: "")) for column in columns]
+
+
+def figure(
+    column: Column,
+    store: ReadingStore,
+    source: str,
+    style: Callable[[Item], str] = lambda item: "",
+    missing: str = UNKNOWN,
+) -> TableColumn:
+    """A column that another source knows, by the item's name. Rows appear before such figures; a figure that is missing
+    shows why, and an old one is muted. `missing`: stands for an item that the source did not find; NOT_READ where it
+    reads about the window only."""
+    plain = listed(column)
+
+    def text(item: Item) -> str:
+        found = store.item(source, item["name"])
+        if found is not None:
+            return plain.text(found)
+        reading = store.reading(source)
+        if reading.error is not None:
+            return REFUSED
+        return NOT_READ if reading.value is None else missing
+
+    def value(item: Item) -> Any:
+        found = store.item(source, item["name"])
+        return None if found is None else plain.value(found)
+
+    def styled(item: Item) -> str:
+        found = store.item(source, item["name"])
+        return MUTED if found is None or store.reading(source).error is not None else style(found)
+
+    return plain._replace(text=text, value=value, style=styled)
+
+
+def _shown(value: object) -> str:
+    return UNKNOWN if value is None else neutral(str(value))
+
+
+def in_order(items: Sequence[Item], value: Callable[[Item], Any], descending: bool) -> list[Item]:
+    """Sorted by value, the unknown last in either direction."""
+    values = [value(item) for item in items]
+    known = [place for place, one in enumerate(values) if one is not None]
+    try:
+        known.sort(key=values.__getitem__, reverse=descending)
+    except TypeError:  # texts among numbers
+        known.sort(key=lambda place: str(values[place]), reverse=descending)
+    if len(known) < len(items):
+        known += [place for place, one in enumerate(values) if one is None]
+    return [items[place] for place in known]
+
+
+def fitted(
+    columns: Sequence[TableColumn], needed: Mapping[str, int], width: int
+) -> tuple[tuple[TableColumn, ...], list[int]]:
+    """The columns that fit side by side, with their widths. Columns with a `spare` are left out first, then names are
+    shortened."""
+    kept = list(columns)
+    least = {
+        column.title: needed[column.title] if column.number else min(needed[column.title], column.least)
+        for column in columns
+    }
+    while len(kept) > 1 and sum(least[one.title] + GAP for one in kept) - GAP > width:
+        most = max(column.spare for column in kept)
+        kept.remove([column for column in kept if column.spare == most][-1])
+    widths = [needed[column.title] for column in kept]
+    smallest = [least[column.title] for column in kept]
+    while (excess := sum(widths) + GAP * (len(widths) - 1) - width) > 0 and widths != smallest:
+        widest = max((index for index in range(len(kept)) if widths[index] > smallest[index]), key=widths.__getitem__)
+        widths[widest] -= min(excess, widths[widest] - smallest[widest])
+    return tuple(kept), widths
+
+
+def aligned(text: str, width: int, number: bool) -> str:
+    """The text in so many cells of the terminal. Of a name that is too long the end stays, where similar names differ;
+    of a sentence the beginning."""
+    length = len(text) if text.isascii() else cell_len(text)
+    if length > width:
+        return set_cell_size(text if number else _shortened(text, width), width)
+    return " " * (width - length) + text if number else text + " " * (width - length)
+
+
+def _shortened(text: str, width: int) -> str:
+    """The beginning of a sentence; of a name both ends."""
+    if text.count(" ") > 1:
+        return set_cell_size(text, max(0, width - 1)).rstrip() + "…"
+    end = ""
+    for character in reversed(text):
+        if cell_len(end) + cell_len(character) > width - 1 - width // 3:
+            break
+        end = character + end
+    return set_cell_size(text, max(0, width - 1 - cell_len(end))) + "…" + end

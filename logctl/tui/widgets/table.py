@@ -1,0 +1,370 @@
+"""A table for many rows that change often.
+
+Theory of operation
+-------------------
+Textual's own table measures every cell that is added, which takes seconds for ten thousand rows. This one is given
+items and asks for the text of those in the window only. `show` takes the next snapshot: it filters and sorts by plain
+values, keeps the cursor on its item, and repaints only lines that look different, so that a remote terminal gets few
+bytes.
+
+Widths are taken from the lines in the window, and only grow until the columns or the window change, so that columns do
+not jump. Columns without room are left out by `spare`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import Any, ClassVar, Final, NamedTuple
+
+from rich.cells import cell_len
+from rich.segment import Segment
+from rich.style import Style
+from textual import events
+from textual.geometry import Region, Size
+from textual.message import Message
+from textual.scroll_view import ScrollView
+from textual.strip import Strip
+
+from logctl.tui.data.collect import Item
+from logctl.tui.widgets.columns import GAP, TableColumn, aligned, fitted, in_order
+from logctl.tui.widgets.filters import Keep, keep
+
+_HEADER_LINES: Final = 1
+_MARK: Final = "*"
+
+
+class PaintedLine(NamedTuple):
+    """A line as it was painted: texts and styles of its cells."""
+
+    texts: tuple[str, ...]
+    styles: tuple[str, ...]
+    marked: bool
+    is_cursor: bool
+
+
+class ItemTable(ScrollView, can_focus=True):
+    """Items by their `name`, one a line."""
+
+    COMPONENT_CLASSES: ClassVar[set[str]] = {
+        "table--header", "table--cursor", "table--marked",
+        "table--alert", "table--warning", "table--good", "table--muted",
+    }  # fmt: skip
+
+    class Moved(Message):
+        """The cursor is on another item, or on none."""
+
+        def __init__(self, table: ItemTable, name: str | None) -> None:
+            self.table = table
+            self.name = name
+            super().__init__()
+
+        @property
+        def control(self) -> ItemTable:
+            return self.table
+
+    class Opened(Moved):
+        """An item was clicked on twice."""
+
+    def __init__(self, columns: Sequence[TableColumn] = (), **options: Any) -> None:
+        super().__init__(**options)
+        self._columns = tuple(columns)
+        self._items: Sequence[Item] = ()
+        self._shown: Sequence[Item] = ()
+        self._cursor = 0
+        self._cursor_name: str | None = None
+        self._placed = False
+        """Whether the cursor was moved. Until then it stays on the first line, whichever item is sorted there."""
+        self._marks: set[str] = set()
+        self._sorted_by: str | None = None
+        self._descending = False
+        self._keep: Keep | None = None
+        self._widths: list[int] = []
+        self._visible: tuple[TableColumn, ...] = ()
+        self._painted: dict[int, PaintedLine] = {}
+        """As they are on the screen, by number."""
+        self._next: dict[int, PaintedLine | None] = {}
+        """As they are to be painted, by number; made once for each change."""
+        self._styles: dict[tuple[str, ...], Style] = {}
+        self._header = ""
+
+    # -- content -------------------------------------------------------------------------------------------------------
+
+    @property
+    def shown(self) -> Sequence[Item]:
+        """The items that the filter keeps, in their order."""
+        return self._shown
+
+    @property
+    def total(self) -> int:
+        """How many items there are without the filter."""
+        return len(self._items)
+
+    @property
+    def columns(self) -> Sequence[TableColumn]:
+        return self._columns
+
+    @property
+    def left_out(self) -> list[str]:
+        """Titles of the columns that have no room."""
+        return [column.title for column in self._columns if column not in self._visible]
+
+    @property
+    def current(self) -> Item | None:
+        """The item under the cursor."""
+        return self._shown[self._cursor] if self._shown else None
+
+    @property
+    def marks(self) -> int:
+        return len(self._marks)
+
+    @property
+    def chosen(self) -> list[Item]:
+        """The marked items, or the one under the cursor."""
+        if self._marks:
+            return [item for item in self._items if item["name"] in self._marks]
+        return [self.current] if self.current is not None else []
+
+    @property
+    def window(self) -> Sequence[Item]:
+        """The items that can be seen now."""
+        return self._shown[self.scroll_offset.y : self.scroll_offset.y + self.lines]
+
+    def show(self, items: Sequence[Item], columns: Sequence[TableColumn] | None = None) -> None:
+        """Take the next snapshot, and other columns where they are given."""
+        if columns is not None:
+            self._columns = tuple(columns)
+            self._forget_widths()
+        self._items = items
+        if self._marks:
+            self._marks &= {item["name"] for item in items}
+        self._arrange()
+
+    def sort(self, title: str | None, *, descending: bool = False) -> None:
+        """Sort by a column; None for the order in which the items come."""
+        self._sorted_by, self._descending = title, descending
+        self._arrange()
+
+    @property
+    def sorted_by(self) -> tuple[str | None, bool]:
+        """The title of the column, and whether the largest comes first."""
+        return self._sorted_by, self._descending
+
+    def filter(self, text: str) -> None:
+        """Keep only the items that the text describes (`filters`). Raises UsageError, and keeps the old filter, for one
+        that cannot be read."""
+        self._keep = keep(text, self._columns)
+        self._arrange()
+
+    def _arrange(self) -> None:
+        items = self._items if self._keep is None else [item for item in self._items if self._keep(item)]
+        column = next((one for one in self._columns if one.title == self._sorted_by), None)
+        if column is not None:
+            items = in_order(items, column.value, self._descending)
+        length_changed = len(items) != len(self._shown)
+        self._shown = items
+        self._follow_cursor()
+        if length_changed:
+            self.virtual_size = Size(self.size.width, len(items) + _HEADER_LINES)
+        self._repaint()
+
+    def _follow_cursor(self) -> None:
+        """Put the cursor back on its item; where that is gone, it stays on its line."""
+        shown = self._shown
+        if not self._placed:
+            self._moved(shown[0]["name"] if shown else None)
+            return
+        if self._cursor < len(shown) and shown[self._cursor]["name"] == self._cursor_name:
+            return
+        place = next((index for index, item in enumerate(shown) if item["name"] == self._cursor_name), None)
+        if place is not None:
+            before, self._cursor = self._cursor, place
+            self.scroll_to(y=max(0, self.scroll_offset.y + place - before), animate=False, force=True, immediate=True)
+            return
+        self._cursor = max(0, min(self._cursor, len(shown) - 1))
+        self._moved(shown[self._cursor]["name"] if shown else None)
+
+    def _moved(self, name: str | None) -> None:
+        if name != self._cursor_name:
+            self._cursor_name = name
+            self.post_message(self.Moved(self, name))
+
+    # -- moving and marking --------------------------------------------------------------------------------------------
+
+    def move(self, lines: int) -> None:
+        """Move the cursor down, or up with a negative number, as far as there are items."""
+        self.go_to(self._cursor + lines)
+
+    def go_to(self, line: int) -> None:
+        """Put the cursor on the item of that number, counted from 0; negative: the last."""
+        if not self._shown:
+            return
+        self._placed = True
+        self._cursor = max(0, min(line, len(self._shown) - 1))
+        self._moved(self._shown[self._cursor]["name"])
+        self._scroll_to_cursor()
+        self._repaint()
+
+    def go_to_name(self, name: str) -> None:
+        """Put the cursor on the item of that name, if it is there."""
+        place = next((index for index, item in enumerate(self._shown) if item["name"] == name), None)
+        if place is not None:
+            self.go_to(place)
+
+    def _scroll_to_cursor(self) -> None:
+        first, lines = self.scroll_offset.y, self.lines
+        if self._cursor < first:
+            self.scroll_to(y=self._cursor, animate=False, force=True, immediate=True)
+        elif self._cursor >= first + lines:
+            self.scroll_to(y=self._cursor - lines + 1, animate=False, force=True, immediate=True)
+
+    @property
+    def lines(self) -> int:
+        """How many items the window holds."""
+        return max(1, self.size.height - _HEADER_LINES)
+
+    def mark(self, names: Iterable[str] | None = None) -> None:
+        """Mark the items, or unmark them where all are marked; by default the one under the cursor."""
+        wanted = set(names) if names is not None else {self._cursor_name or ""} - {""}
+        self._marks = self._marks - wanted if wanted <= self._marks else self._marks | wanted
+        self._repaint()
+
+    def unmark(self) -> None:
+        """Unmark all."""
+        self._marks = set()
+        self._repaint()
+
+    def on_click(self, event: events.Click) -> None:
+        line = event.y - _HEADER_LINES + self.scroll_offset.y
+        if event.y >= _HEADER_LINES and line < len(self._shown):
+            self.go_to(line)
+            if event.chain == 2 and self._cursor_name is not None:
+                self.post_message(self.Opened(self, self._cursor_name))
+
+    # -- painting ------------------------------------------------------------------------------------------------------
+
+    def on_resize(self) -> None:
+        self._forget_widths()
+        self.virtual_size = Size(self.size.width, len(self._shown) + _HEADER_LINES)
+        self._scroll_to_cursor()
+        self._repaint()
+
+    def watch_scroll_y(self, old_value: float, new_value: float) -> None:
+        """The columns are fitted to the lines that come into the window."""
+        super().watch_scroll_y(old_value, new_value)
+        if round(old_value) != round(new_value):
+            self._fit()
+
+    @property
+    def _room(self) -> int:
+        """Cells of a line beside the scrollbar, which is there when the items do not fit the window."""
+        return self.size.width - (self.styles.scrollbar_size_vertical if len(self._shown) > self.lines else 0)
+
+    def _forget_widths(self) -> None:
+        self._widths, self._visible = [], ()
+
+    def notify_style_update(self) -> None:
+        """The theme has changed."""
+        super().notify_style_update()
+        self._styles.clear()
+        self._painted.clear()
+
+    def _repaint(self) -> None:
+        """Refresh the lines that look different from how they were painted."""
+        self._next.clear()
+        if not self.is_mounted or not self.size:
+            return
+        self._fit()
+        header = self._header_text()
+        if header != self._header:
+            self._header = header
+            self.refresh()
+            return
+        first = self.scroll_offset.y
+        changed = [
+            Region(0, y + _HEADER_LINES, self.size.width, 1)
+            for y in range(self.lines)
+            if self._line(first + y) != self._painted.get(first + y)
+        ]
+        if changed:
+            self.refresh(*changed)
+
+    def _line(self, index: int) -> PaintedLine | None:
+        if index not in self._next:
+            if len(self._next) > 4 * self.lines:
+                self._next.clear()
+            self._next[index] = self._made_line(index)
+        return self._next[index]
+
+    def _made_line(self, index: int) -> PaintedLine | None:
+        if index >= len(self._shown):
+            return None
+        item = self._shown[index]
+        return PaintedLine(
+            tuple([column.text(item) for column in self._visible]),
+            tuple([column.style(item) for column in self._visible]),
+            item["name"] in self._marks,
+            index == self._cursor,
+        )
+
+    def _fit(self) -> None:
+        """Choose the columns that have room, and widen them for what the window shows."""
+        window = self.window
+        needed = {
+            column.title: max([cell_len(column.title) + 1, *(cell_len(column.text(item)) for item in window)])
+            for column in self._columns
+        }
+        for column, width in zip(self._visible, self._widths, strict=True):
+            needed[column.title] = max(width, needed[column.title])
+        visible, widths = fitted(self._columns, needed, self._room - len(_MARK) - 1)
+        if widths != self._widths or visible != self._visible:
+            self._visible, self._widths = visible, widths
+            self._painted.clear()
+            self._next.clear()
+
+    def render_line(self, y: int) -> Strip:
+        """One line of the window; the first is the header, which does not scroll."""
+        width = self.size.width
+        if y < _HEADER_LINES:
+            style = self._style("header")
+            return Strip([Segment(self._header_text(), style)]).adjust_cell_length(width, style)
+        index = self.scroll_offset.y + y - _HEADER_LINES
+        line = self._line(index)
+        if line is None:
+            self._painted.pop(index, None)
+            return Strip.blank(width, self._style())
+        if len(self._painted) > 4 * self.lines:
+            self._painted.clear()
+        self._painted[index] = line
+        return self._strip(line, width)
+
+    def _header_text(self) -> str:
+        cells = []
+        for column, width in zip(self._visible, self._widths, strict=True):
+            sign = ("↓" if self._descending else "↑") if column.title == self._sorted_by else ""
+            cells.append(aligned(column.title + sign, width, column.number))
+        return " " * len(_MARK) + (" " * GAP).join(cells)
+
+    def _strip(self, line: PaintedLine, width: int) -> Strip:
+        """The cells, neighbours of one style in one segment: each segment costs time and bytes."""
+        base = "marked" if line.marked else ""
+        segments: list[Segment] = []
+        text, current = _MARK if line.marked else " ", base
+        for column, column_width, cell, style in zip(self._visible, self._widths, line.texts, line.styles, strict=True):
+            if style and style != current and not line.is_cursor:
+                segments.append(Segment(text, self._style(current)))
+                text, current = "", style
+            text += aligned(cell, column_width, column.number) + " " * GAP
+            if current != base:
+                segments.append(Segment(text, self._style(current)))
+                text, current = "", base
+        segments.append(Segment(text, self._style(current, "cursor" if line.is_cursor else "")))
+        return Strip(segments).adjust_cell_length(width, self._style(base, "cursor" if line.is_cursor else ""))
+
+    def _style(self, *names: str) -> Style:
+        """The table's own style with those of the names."""
+        if names not in self._styles:
+            style = self.rich_style
+            for name in filter(None, names):
+                style += self.get_component_rich_style(f"table--{name}", partial=True)
+            self._styles[names] = style
+        return self._styles[names]
