@@ -1,4 +1,4 @@
-"""docs/week.md, from top to bottom, on our node and on Apache Kafka: what it shows is what is printed.
+"""docs/tutorial.md, from top to bottom, on our node and on Apache Kafka: what it shows is what is printed.
 
 A fence `console` is run; `console ours` and `console apache` are run on that cluster only, `console terminal` nowhere.
 A line that begins with `$ ` is a command, which ends with 0, with N where `# exits with N` stands behind it, or with
@@ -21,39 +21,40 @@ import pytest
 from support.command_runner import CommandResult, run_command
 from support.engine_matrix import APACHE, OURS, MatrixCluster, only
 
-PAGE = Path(__file__).parents[3] / "docs" / "week.md"
+PAGE = Path(__file__).parents[3] / "docs" / "tutorial.md"
 ADDRESS = "127.0.0.1:9092"
 
 
-class Said(NamedTuple):
+class Example(NamedTuple):
     command: str
     codes: tuple[int, ...]
     shown: tuple[str, ...]
 
 
-def told_in(cluster: str) -> Iterator[Said]:
+def examples_for(cluster: str) -> Iterator[Example]:
     for where, body in re.findall(r"(?ms)^```console *(\w*)\n(.*?)^```", PAGE.read_text(encoding="utf-8")):
         if where in ("", cluster):
             for part in body.removeprefix("$ ").split("\n$ "):
                 first, *shown = part.strip().splitlines()
                 command, _, ends = first.partition("   # exits with ")
                 code, *sometimes = ends.split() or ["0"]
-                yield Said(command, (int(code), *([0] if sometimes else [])), tuple(shown))
+                yield Example(command, (int(code), *([0] if sometimes else [])), tuple(shown))
 
 
 @only(OURS, APACHE)
-def test_a_week_goes_as_it_is_told(cluster: MatrixCluster, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_commands_print_what_is_shown(cluster: MatrixCluster, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(home)
     # Names of other tests would be suggested for a mistyped one.
     run_command("topic", "delete", "--matching", "[a-z][a-z][-.]*", "-y", "--if-exists", "-b", cluster.bootstrap)
     for group in ("billing", "gr-billing"):
         run_command("group", "delete", group, "-y", "-b", cluster.bootstrap)
-    for said in told_in(cluster.name):
-        done = run(said.command.replace(ADDRESS, cluster.bootstrap))
-        assert done.code in said.codes, f"$ {said.command}\n{done.out}{done.err}"
+    for example in examples_for(cluster.name):
+        done = run(example.command.replace(ADDRESS, cluster.bootstrap))
+        transcript = f"$ {example.command}\n{done.out}{done.err}"
+        assert done.code in example.codes, transcript
         printed = [" ".join(line.split()) for line in (done.out + done.err).splitlines()]
-        for line in said.shown:
-            assert any(matches(line, one) for one in printed), f"$ {said.command}\nlacks: {line}\n{done.out}{done.err}"
+        for line in example.shown:
+            assert any(matches(line, one) for one in printed), f"lacks: {line}\n{transcript}"
 
 
 def test_there_are_thirty_tasks() -> None:
