@@ -51,11 +51,11 @@ def carried_out(rules: list[Rule], commands: tuple[str, ...]) -> list[Rule]:
     ("acls", "allowed", "reason"),
     [
         ([], False, "no ACL is for this resource"),
-        ([rule("allow read orders")], True, "an ACL allows it"),
-        ([rule("allow read orders"), rule("allow all *")], True, "an ACL allows it"),
-        ([rule("allow all *", principal="User:*")], True, "an ACL allows it"),
-        ([rule("allow read orders"), rule("deny all ord*")], False, "an ACL denies it"),
-        ([rule("deny read orders"), rule("deny all *", principal="User:*")], False, "an ACL denies it"),
+        ([rule("allow read orders")], True, "an ACL allows the operation"),
+        ([rule("allow read orders"), rule("allow all *")], True, "an ACL allows the operation"),
+        ([rule("allow all *", principal="User:*")], True, "an ACL allows the operation"),
+        ([rule("allow read orders"), rule("deny all ord*")], False, "an ACL denies the operation"),
+        ([rule("deny read orders"), rule("deny all *", principal="User:*")], False, "an ACL denies the operation"),
         ([rule("allow write orders")], False, "no ACL for this resource allows it"),
     ],
 )
@@ -100,11 +100,11 @@ def test_a_right_on_the_cluster() -> None:
 @pytest.mark.parametrize(
     ("arguments", "sentence"),
     [
-        (([], [], ["read"], [("topic", "t")]), "one principal is explained at a time"),
-        ((["User:a", "User:b"], [], ["read"], [("topic", "t")]), "one principal is explained at a time"),
-        ((["User:a"], [], [], [("topic", "t")]), "an operation and a resource are needed"),
-        ((["User:a"], [], ["write"], [("group", "g")]), "write cannot be done to a group"),
-        ((["a"], [], ["read"], [("topic", "t")]), "'a' is no principal"),
+        (([], [], ["read"], [("topic", "t")]), "explained for exactly one principal"),
+        ((["User:a", "User:b"], [], ["read"], [("topic", "t")]), "explained for exactly one principal"),
+        ((["User:a"], [], [], [("topic", "t")]), "requires an operation and a resource"),
+        ((["User:a"], [], ["write"], [("group", "g")]), "write does not apply to a group"),
+        ((["a"], [], ["read"], [("topic", "t")]), "'a' is not a valid principal"),
     ],
 )
 def test_questions_without_a_meaning(arguments: tuple[list[str], ...], sentence: str) -> None:
@@ -115,4 +115,8 @@ def test_questions_without_a_meaning(arguments: tuple[list[str], ...], sentence:
 def test_an_acl_for_one_host_is_shown_when_no_host_is_named() -> None:
     only_there = rule("allow read orders", "10.0.0.1")
     found = explain([only_there], READ, AuthorizerSettings())
-    assert found[1:4] == (None, "it depends on the host: allowed from 10.0.0.1, otherwise denied", (only_there,))
+    assert found[1:4] == (
+        None,
+        "access depends on the client's host: allowed from 10.0.0.1, otherwise denied",
+        (only_there,),
+    )

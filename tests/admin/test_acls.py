@@ -97,15 +97,15 @@ def test_apaches_spellings_are_understood(what: str, given: str, word: str) -> N
 @pytest.mark.parametrize(
     ("one", "sentence"),
     [
-        (rule("alice"), "'alice' is no principal"),
-        (rule("User:"), "is no principal"),
+        (rule("alice"), "'alice' is not a valid principal"),
+        (rule("User:"), "is not a valid principal"),
         (rule(name=""), "which topic"),
-        (rule(operation="cluster-action"), "cluster-action cannot be done to a topic"),
-        (rule(operation="write", kind="group"), "write cannot be done to a group"),
+        (rule(operation="cluster-action"), "cluster-action does not apply to a topic"),
+        (rule(operation="write", kind="group"), "write does not apply to a group"),
         (rule(pattern="match"), "literal or prefixed"),
-        (rule(permission="any"), "allows or denies"),
-        (rule(kind="cluster", name="mine", operation="alter"), "the cluster is named kafka-cluster"),
-        (rule(kind="any"), "no resource type"),
+        (rule(permission="any"), "must be allow or deny"),
+        (rule(kind="cluster", name="mine", operation="alter"), "must have the resource name kafka-cluster"),
+        (rule(kind="any"), "not a valid resource type"),
     ],
 )
 def test_a_meaningless_rule_is_refused_before_any_request(one: Rule, sentence: str) -> None:
@@ -179,9 +179,9 @@ def test_a_wildcard_in_a_name_is_no_pattern_unless_the_name_is_meant_literally()
     assert pattern_meant([("topic", "*"), ("group", "ord")], None) == "literal"
     assert pattern_meant([("group", "ord*")], "literal") == "literal"
     for kind, given in (("topic", None), ("topic", "literal"), ("group", None), ("group", "prefixed")):
-        with pytest.raises(UsageError, match=f"would be the name of one {kind}") as refused:
+        with pytest.raises(UsageError, match=f"as the literal name of one {kind}") as refused:
             pattern_meant([(kind, "ord*")], given)
-        assert refused.value.hint == f"for every {kind} that begins so: ord with --pattern prefixed"
+        assert refused.value.hint == f"to match every {kind} with this prefix, use ord with --pattern prefixed"
 
 
 def test_hosts_go_with_the_principals_of_their_kind() -> None:
@@ -206,7 +206,7 @@ def test_only_what_is_missing_is_granted_and_can_be_taken_back() -> None:
     there, missing = rule(), rule(operation="write")
     plan = Grant((there, missing)).plan(seen(there))
     assert names(plan) == [str(missing)]
-    assert plan.notes == (f"{there} exists already",)
+    assert plan.notes == (f"{there} already exists",)
     [step] = plan.steps
     assert (step.action, step.risk, step.sentence) == ("acl.grant", Risk.SAFE, f"add the ACL: {missing}")
     assert step.undo is not None
@@ -253,7 +253,7 @@ def test_a_misspelt_name_to_revoke_is_reported(wanted: Filter) -> None:
 
 
 def test_a_revocation_of_everything_is_refused() -> None:
-    with pytest.raises(UsageError, match="everyone on everything"):
+    with pytest.raises(UsageError, match="all principals on all resources"):
         Revoke(Filter(operations=("read",))).check()
 
 

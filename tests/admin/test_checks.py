@@ -114,14 +114,14 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         with_partition(partition(isr=(1, 2)), min_isr={"orders": 2}),
         "warning",
         "topic orders",
-        "1 of 1 partition with just as many replicas in sync as min.insync.replicas asks for: 0",
+        "1 of 1 partition with exactly min.insync.replicas in sync: 0",
     ),
     (
         "no-preferred-leader",
         with_partition(partition(leader=2)),
         "info",
         "broker 1",
-        "leads 0 of the 1 partitions that should prefer it and could have it",
+        "leads only 0 of the 1 partitions whose in-sync preferred replica it holds",
     ),
     ("controller", changed(quorum=QUORUM._replace(leader_id=None)), "critical", "cluster", "no active controller"),
     (
@@ -137,14 +137,14 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(quorum=None, silent={1: Unreachable("it is mute")}),
         "critical",
         "broker 1",
-        "it is the controller and does not answer: it is mute",
+        "the active controller does not answer: it is mute",
     ),
     (
         "lagging-quorum",
         changed(quorum=voters(0, 0, 45_000)),
         "warning",
         "node 3",
-        "votes in the metadata quorum and is 45 s behind its leader",
+        "the metadata quorum voter is 45 s behind its leader",
     ),
     ("lagging-quorum", changed(quorum=voters(0, 45_000, 45_000)), "critical", "node 2", "45 s behind its leader"),
     (
@@ -152,7 +152,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(brokers={**BROKERS, 9: BROKERS[1]}, quorum=QUORUM._replace(observers=(replica(9, None, 5000),))),
         "warning",
         "node 9",
-        "follows the metadata log and is 5000 records behind its leader",
+        "the metadata quorum observer is 5000 records behind its leader",
     ),
     (
         "lagging-quorum",
@@ -166,7 +166,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(brokers={1: BROKERS[1], 2: BROKERS[2]}, fenced=frozenset({3})),
         "warning",
         "broker 3",
-        "is registered and does not serve, and holds 2 replicas",
+        "the broker is fenced, and holds 2 replicas",
     ),
     ("missing-brokers", changed(silent={2: Unreachable("mute")}), "warning", "broker 2", "does not answer: mute"),
     ("full-log-dirs", directory(usable_bytes=10), "warning", "broker 2", "the volume of /data is 90% full"),
@@ -179,27 +179,27 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         "broker 2",
         "log directory /data is offline (KAFKA_STORAGE_ERROR)",
     ),
-    ("offline-log-dirs", changed(silent={2: Unreachable("mute")}), "warning", "broker 2", "could not be looked at"),
+    ("offline-log-dirs", changed(silent={2: Unreachable("mute")}), "warning", "broker 2", "could not be checked"),
     (
         "stuck-moves",
         changed(moves={("orders", 1): ReassignmentProgress((4,), (1,))}),
         "warning",
         "partition orders-1",
-        "moves to broker 4, which the cluster does not list",
+        "cannot finish: the cluster does not list target broker 4",
     ),
     (
         "stuck-moves",
         changed(moves={("orders", 1): ReassignmentProgress((2,), (1,), 70, 40.0)}),
         "warning",
         "partition orders-1",
-        "has made no progress for 40 s, 70 records short",
+        "has made no progress for 40 s, 70 records behind",
     ),
     (
         "stuck-moves",
         changed(moves={("orders", 1): ReassignmentProgress((2,), (1,))}),
         "info",
         "cluster",
-        "1 partition under way",
+        "1 partition being reassigned",
     ),
     (
         "internal-topics",
@@ -213,35 +213,35 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(quorum=QUORUM._replace(voters=(replica(1), replica(2)))),
         "warning",
         "cluster",
-        "2 voters in the metadata quorum: the loss of one ends it",
+        "2 voters in the metadata quorum: one failed voter stops all metadata changes",
     ),
     (
         "quorum-voters",
         changed(quorum=QUORUM._replace(voters=tuple(map(replica, (1, 2, 3, 4))))),
         "info",
         "cluster",
-        "4 voters in the metadata quorum: 1 may be lost, no more than of 3",
+        "4 voters in the metadata quorum: 1 may fail, the same number as with 3",
     ),
     (
         "quorum-voters",
         changed(quorum=QUORUM._replace(voters=(replica(1), replica(2), LOST), observers=(BACK,))),
         "warning",
         "node 3",
-        "votes from directory old, which is gone: it is back with new",
+        "the voter's directory old is gone: the node now runs with directory new",
     ),
     (
         "forgotten-throttles",
         changed(throttles=Throttles({"orders": REPLICAS}, {1: {RATES[0]: 1000}}, {})),
         "warning",
         "cluster",
-        "no partition moves, but there are throttled replicas in 1 topic: orders",
+        "no reassignment is running, but there are throttled replicas in 1 topic: orders",
     ),
     (
         "forgotten-throttles",
         changed(throttles=Throttles({}, {}, {RATES[1]: 1000})),
         "info",
         "cluster",
-        "no partition moves, but the rate of throttled replicas is limited for all brokers",
+        "no reassignment is running, but a replication throttle is set for all brokers",
     ),
     (
         "group-coordinators",
@@ -255,14 +255,14 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(open_listeners={1: (), 2: ("PLAINTEXT://:9092",)}),
         "info",
         "broker 2",
-        "PLAINTEXT://:9092 is open to everyone who reaches it",
+        "PLAINTEXT://:9092 accepts clients without authentication",
     ),
     (
         "expiring-certificates",
         changed(certificate_days={2: 0.99}),
         "warning",
         "broker 2",
-        "has a TLS certificate that expires in 23 hours",
+        "the broker's TLS certificate expires in 23 hours",
     ),
     (
         "uncompacted-logs",
@@ -297,7 +297,7 @@ def test_more_replicas_than_there_are_cannot_be_demanded() -> None:
 
 def test_the_missing_replicas_of_an_internal_topic_are_added_by_a_command() -> None:
     scarce = changed(topics={OFFSETS: SCARCE}, factors={OFFSETS: 3})
-    command = "`logctl topic alter __consumer_offsets --replication-factor 3` adds the missing replicas"
+    command = "run `logctl topic alter __consumer_offsets --replication-factor 3` to add the missing replicas"
     assert [one.hint for one in judge(scarce, ["internal-topics"])] == [command]
     two_up = {node: BROKERS[node] for node in (1, 2)}
     [found] = judge(scarce._replace(brokers=two_up, fenced=frozenset({3})), ["internal-topics"])
@@ -311,10 +311,10 @@ def test_the_missing_replicas_of_an_internal_topic_are_added_by_a_command() -> N
 def test_a_stuck_reassignment_is_reported_with_its_throttle() -> None:
     stuck = changed(moves={("orders", 1): ReassignmentProgress((2,), (1,), 70, 40.0)})
     [found] = judge(stuck, ["stuck-moves"])
-    assert found.hint.startswith("it is not throttled")
+    assert found.hint.startswith("the reassignment is not throttled")
     throttles = Throttles({"orders": REPLICAS}, {1: {RATES[0]: 5000}, 2: {RATES[1]: 4000}}, {})
     [found] = judge(stuck._replace(throttles=throttles), ["stuck-moves"])
-    assert found.hint.startswith("it is throttled to 4000 bytes/s")
+    assert found.hint.startswith("the reassignment is throttled to 4000 bytes/s")
     assert f"`logctl config unset --broker 1 --broker 2 {' '.join(RATES)}`" in found.hint
 
 
@@ -323,8 +323,8 @@ def test_the_command_that_gives_one_more_a_vote_is_named() -> None:
     able = two._replace(observers=(replica(4), replica(3)), addresses=dict.fromkeys((3, 4), "CONTROLLER://host:9"))
     hints = [judge(changed(quorum=quorum), ["quorum-voters"])[0].hint for quorum in (two, able)]
     assert hints == [
-        "start another controller and give it a vote: `logctl node join --voter` does both on the bundled engine",
-        "`logctl cluster quorum-add 3 --listener CONTROLLER://host:9` gives one more a vote",
+        "start another controller and add it as a voter; on the bundled engine, run `logctl node join --voter`",
+        "run `logctl cluster quorum-add 3 --listener CONTROLLER://host:9` to add a voter",
     ]
 
 
@@ -337,9 +337,9 @@ def test_a_vote_that_was_replaced_is_no_finding() -> None:
 def test_a_forgotten_throttle_is_removed_by_the_commands_that_are_named() -> None:
     left = Throttles({"a": REPLICAS, "b": REPLICAS[:1]}, {1: {RATES[0]: 9}, 2: {RATES[1]: 9}}, {RATES[0]: 9})
     assert [one.hint for one in judge(changed(throttles=left), ["forgotten-throttles"])] == [
-        f"`logctl config unset --topic a --topic b {' '.join(REPLICAS)}` removes the throttle",
-        f"`logctl config unset --broker 1 --broker 2 {' '.join(RATES)}` removes the throttle",
-        f"`logctl config unset --broker-defaults {RATES[0]}` removes the throttle",
+        f"run `logctl config unset --topic a --topic b {' '.join(REPLICAS)}` to remove the throttle",
+        f"run `logctl config unset --broker 1 --broker 2 {' '.join(RATES)}` to remove the throttle",
+        f"run `logctl config unset --broker-defaults {RATES[0]}` to remove the throttle",
     ]
     moving = changed(throttles=left, moves={("a", 0): ReassignmentProgress((2,), (1,))})
     assert judge(moving, ["forgotten-throttles"]) == []
@@ -364,7 +364,7 @@ def test_the_worst_comes_first_and_gives_the_verdict() -> None:
 def test_what_could_not_be_seen_is_not_taken_for_healthy(part: str) -> None:
     denied: LogctlError = AccessDenied("CLUSTER_AUTHORIZATION_FAILED: not for you")
     found = judge(changed(unseen={part: denied}, quorum=None))
-    hindered = {one.check for one in found if one.sentence.startswith("could not be checked: CLUSTER_AUTH")}
+    hindered = {one.check for one in found if one.sentence.startswith("the check could not run: CLUSTER_AUTH")}
     assert hindered == {name for name, check in CHECKS.items() if part in check.needs} | (
         {"controller"} if part == "quorum" else set()
     )
@@ -439,7 +439,7 @@ def test_a_broker_without_an_answer_is_named_and_the_others_are_checked() -> Non
         found = checked(scripted, "full-log-dirs", "missing-brokers", timeout_s=2.0)
     sentences = {(one.check, one.subject): one.sentence for one in found if one.serious}
     assert "did not answer in time" in sentences["full-log-dirs", "broker 2"]
-    assert "is listed by the cluster and does not answer" in sentences["missing-brokers", "broker 2"]
+    assert "is listed by the cluster but does not answer" in sentences["missing-brokers", "broker 2"]
     assert set(sentences) == {("full-log-dirs", "broker 2"), ("missing-brokers", "broker 2")}
 
 
@@ -486,7 +486,7 @@ def test_a_missing_api_is_reported_and_no_fault() -> None:
     }
     assert verdict(found) == "healthy"
     assert found[0].sentence == (
-        "could not be checked: this cluster does not offer DescribeQuorum (key 55); Apache Kafka does since 2.8"
+        "the check could not run: this cluster does not offer DescribeQuorum (key 55); Apache Kafka does since 2.8"
     )
 
 

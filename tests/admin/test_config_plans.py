@@ -49,8 +49,8 @@ def test_only_what_differs_becomes_a_step() -> None:
         {"configs": {"b": "9", "c": "3"}},
         {"configs": {"b": "2", "c": None}},
     )
-    assert [step.sentence for step in plan.steps] == ["set b=2 and put c back to the default on broker 1"]
-    assert plan.notes == ("a is 1 on broker 1 already", "d is not set on broker 1")
+    assert [step.sentence for step in plan.steps] == ["set b=2 and reset c to the default on broker 1"]
+    assert plan.notes == ("a is already 1 on broker 1", "d is not set on broker 1")
     assert plan.risk is Risk.SAFE
 
 
@@ -101,13 +101,13 @@ def test_partitions_are_added_up_to_a_total() -> None:
     assert (change.before, change.after) == ({"partitions": 3}, {"partitions": 5})
     assert plan.steps[0].sentence == "add 2 partitions to topic a, which has 3"
     assert len(plan.warnings) == 1
-    assert AddPartitions("a", 3).plan(snapshot(topic("a", 3))).notes == ("topic a has 3 partitions already",)
+    assert AddPartitions("a", 3).plan(snapshot(topic("a", 3))).notes == ("topic a already has 3 partitions",)
 
 
 def test_partitions_never_become_fewer_nor_are_placed_by_half() -> None:
-    with pytest.raises(OperationFailed, match="can only become more"):
+    with pytest.raises(OperationFailed, match="partition count cannot be reduced"):
         AddPartitions("a", 2).plan(snapshot(topic("a", 3)))
-    with pytest.raises(UsageError, match="replicas are given for 1 partition, but 2 are new"):
+    with pytest.raises(UsageError, match="covers 1 partition, but the number of new partitions is 2"):
         AddPartitions("a", 5, ((1,),)).plan(snapshot(topic("a", 3)))
     with pytest.raises(OperationFailed, match="topic b does not exist"):
         AddPartitions("b", 5).plan(snapshot(topic("a", 3)))
@@ -138,7 +138,7 @@ def test_entries_are_added_by_the_cluster_and_their_outcome_is_foreseen() -> Non
     assert step.undo is not None
     assert step.undo.arguments["changes"] == {"cleanup.policy": None}
     assert operation.plan(with_topics(orders=policy("compact,delete"))).notes == (
-        "compact, delete is in cleanup.policy on topic orders already",
+        "compact, delete is already in cleanup.policy on topic orders",
     )
 
 
@@ -146,7 +146,7 @@ def test_entries_are_taken_out() -> None:
     operation = ChangeSettings(ORDERS, {"cleanup.policy": Subtract(("compact",))})
     plan = operation.plan(with_topics(orders=policy("compact,delete")))
     assert plan.changes[0].after == {"configs": {"cleanup.policy": "delete"}}
-    assert plan.steps[0].sentence == "take compact out of cleanup.policy on topic orders"
+    assert plan.steps[0].sentence == "remove compact from cleanup.policy on topic orders"
     assert operation.plan(with_topics(orders=policy("delete"))).steps == ()
 
 
@@ -168,7 +168,7 @@ def test_several_are_changed_in_one_step_and_those_that_are_so_already_left_out(
         {"cleanup.policy": "delete"},
         {"cleanup.policy": None},
     ]
-    assert plan.notes == ("cleanup.policy is compact on topic pays already",)
+    assert plan.notes == ("cleanup.policy is already compact on topic pays",)
 
 
 def test_each_broker_is_a_step_of_its_own() -> None:
@@ -190,7 +190,7 @@ def test_a_replaced_secret_has_no_undo_and_a_new_one_has() -> None:
 
 
 def test_a_secret_left_out_of_a_plan_s_file_is_not_sent_as_if_it_were_one() -> None:
-    with pytest.raises(UsageError, match="does not hold the value of"):
+    with pytest.raises(UsageError, match="does not contain the value of"):
         _altered("ssl.key.password", HIDDEN)
     assert _altered("ssl.key.password", Secret("hush")) == (0, "hush")
     assert _altered("a", None) == (1, None)
@@ -201,7 +201,7 @@ def test_a_secret_left_out_of_a_plan_s_file_is_not_sent_as_if_it_were_one() -> N
 def test_shorter_retention_is_warned_about_longer_is_not() -> None:
     now = seen(config("retention.ms", "1000"), entity=ORDERS)
     assert ChangeSettings(ORDERS, {"retention.ms": "10"}).plan(now).warnings == (
-        "a lower retention.ms deletes records of topic orders that lie beyond it, for good",
+        "a lower retention.ms permanently deletes records of topic orders beyond the new limit",
     )
     assert not ChangeSettings(ORDERS, {"retention.ms": "-1"}).plan(now).warnings
     assert not ChangeSettings(ORDERS, {"retention.ms": "2000"}).plan(now).warnings
@@ -273,14 +273,14 @@ def test_an_unresponsive_broker_does_not_hide_the_others_settings() -> None:
         found = describe_each(Cluster(client), [BROKER, Entity("broker", "2"), Entity("broker", "7")], Deadline(1))
         assert set(found.answers) == {BROKER}
         assert "did not answer in time" in str(found.missing[Entity("broker", "2")])
-        assert "is not among the brokers" in str(found.missing[Entity("broker", "7")])
+        assert "is not running or does not exist" in str(found.missing[Entity("broker", "7")])
 
 
 def test_a_broker_that_hangs_up_over_a_change_leaves_its_outcome_in_doubt() -> None:
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("IncrementalAlterConfigs", lambda request, version: None)
         arguments = {"kind": "broker", "name": "1", "changes": {"a": "2"}}
-        with pytest.raises(DeadlineExceeded, match="whether it was carried out is unknown"):
+        with pytest.raises(DeadlineExceeded, match="whether the change was applied is unknown"):
             change_settings(Cluster(client), arguments, Deadline(5), False)
 
 
@@ -311,8 +311,8 @@ def of_orders(**values: str) -> Snapshot:
     return snapshot(topic("orders"))._replace(settings={ORDERS: tuple(configs)})
 
 
-LOWER = "a lower retention.ms deletes records of topic orders that lie beyond it, for good"
-COMPACTION = "compaction keeps only the latest record of each key of topic orders; earlier ones go for good"
+LOWER = "a lower retention.ms permanently deletes records of topic orders beyond the new limit"
+COMPACTION = "compaction keeps only the latest record of each key of topic orders, and permanently deletes the rest"
 
 
 @pytest.mark.parametrize(
@@ -324,7 +324,7 @@ COMPACTION = "compaction keeps only the latest record of each key of topic order
         ({"retention_ms": "60000"}, {"retention.ms": None}, None),
         ({"cleanup_policy": "compact"}, {"retention.ms": "60000"}, None),
         ({"cleanup_policy": "compact"}, {"cleanup.policy": Append(("delete",))},
-         "cleanup.policy with delete removes records of topic orders beyond its retention, for good"),
+         "cleanup.policy with delete permanently removes records of topic orders beyond the retention limits"),
         ({"cleanup_policy": "compact", "retention_ms": "-1"}, {"cleanup.policy": "compact,delete"}, None),
         ({}, {"cleanup.policy": "compact"}, COMPACTION),
     ],
@@ -345,7 +345,7 @@ def test_a_rate_that_stops_replication_needs_confirmation() -> None:
     plan = ChangeSettings(BROKER, {name: "10"}).plan(seen(config("a", "1")))
     assert plan.risk is Risk.DISRUPTIVE
     assert plan.warnings == (
-        f"{name} of 10 bytes a second stops replication rather than slowing it; was a unit forgotten (10MiB)?",
+        f"{name} of 10 bytes per second practically stops replication; is a unit missing, as in 10MiB?",
     )
     assert ChangeSettings(BROKER, {name: "10485760"}).plan(seen(config("a", "1"))).risk is Risk.SAFE
 

@@ -71,8 +71,11 @@ def test_when_there_is_no_candidate_at_all_that_is_a_failure(places: Any) -> Non
 def test_an_unclean_election_warns_of_lost_records() -> None:
     plan = Elect(ElectionType.UNCLEAN, {"a": None}).plan(snapshot(LED_BY_PREFERRED, LEADERLESS, alive=(3,)))
     assert plan.risk is Risk.DESTRUCTIVE
-    assert plan.steps[0].sentence == "make any live replica the leader of partition a:3, losing the records it lacks"
-    assert "can be lost for good" in plan.warnings[0]
+    assert (
+        plan.steps[0].sentence
+        == "make any live replica the leader of partition a:3, losing the records that the replica lacks"
+    )
+    assert "can be lost permanently" in plan.warnings[0]
     assert (plan.changes[0].before, plan.changes[0].after) == ({"has_leader": False}, {"has_leader": True})
 
 
@@ -82,7 +85,7 @@ def test_an_unclean_election_touches_no_partition_that_has_a_leader() -> None:
 
 
 def test_an_unclean_election_needs_a_running_replica() -> None:
-    with pytest.raises(OperationFailed, match="a:3: none of its replicas is alive"):
+    with pytest.raises(OperationFailed, match="a:3: no replica of the partition is online"):
         Elect(ElectionType.UNCLEAN, {"a": (3,)}).plan(snapshot(LEADERLESS, alive=(1,)))
 
 
@@ -106,7 +109,7 @@ def test_a_file_of_kafka_leader_election_is_read() -> None:
         ("[]", "an object with a list `partitions`"),
         ('{"partitions": [{"partition": 0}]}', r"f, partitions\[0\]: `topic` is missing"),
         ('{"partitions": [{"topic": "a", "partition": true}]}', r"f, partitions\[0\]: `partition`"),
-        ('{"partitions": [{"topic": "a", "partition": 0}, {"topic": "a", "partition": 0}]}', "a:0 is there twice"),
+        ('{"partitions": [{"topic": "a", "partition": 0}, {"topic": "a", "partition": 0}]}', "a:0 is listed twice"),
         ('{"partitions": [7]}', r"f, partitions\[0\]: an object was expected"),
     ],
 )

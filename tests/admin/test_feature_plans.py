@@ -56,7 +56,7 @@ def test_levels_have_names() -> None:
         "streams.version": 0,
     }
     assert levels_of_release("4.1.2")["transaction.version"] == 2
-    with pytest.raises(UsageError, match="no feature levels of release"):
+    with pytest.raises(UsageError, match="the feature levels of release"):
         levels_of_release("2.8")
 
 
@@ -79,12 +79,12 @@ def test_metadata_version_has_no_undo_and_a_warning() -> None:
 def test_what_may_lose_something_is_destructive() -> None:
     plan = ChangeFeatures({"group.version": 0}, LOWER_EVEN_SO).plan(at(1))
     assert (plan.risk, plan.steps[0].undo) == (Risk.DESTRUCTIVE, None)
-    assert plan.warnings == ("what the lower level cannot keep will be lost",)
+    assert plan.warnings == ("metadata that the lower feature level cannot represent will be lost",)
 
 
 def test_what_is_so_already_is_left_alone() -> None:
     plan = ChangeFeatures({"group.version": 1}).plan(at(1))
-    assert (plan.steps, plan.notes) == ((), ("group.version is at level 1 already",))
+    assert (plan.steps, plan.notes) == ((), ("group.version is already at level 1",))
 
 
 @pytest.mark.parametrize(
@@ -92,7 +92,7 @@ def test_what_is_so_already_is_left_alone() -> None:
     [
         (ChangeFeatures({"group.version": 0}), at(1), "group.version is at level 1, which is above 0"),
         (ChangeFeatures({"group.version": 2}, LOWER), at(1), "group.version is at level 1, which is below 2"),
-        (ChangeFeatures({"group.version": 3}), at(1), "the brokers can run 0 to 2"),
+        (ChangeFeatures({"group.version": 3}), at(1), "the brokers support levels 0 to 2"),
         (ChangeFeatures({"group.version": 3}), at(1, lowest=None, highest=None), "have no level in common"),
         (ChangeFeatures({"moon.version": 3}), at(1), "this cluster has no feature moon.version"),
     ],

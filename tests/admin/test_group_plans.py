@@ -49,11 +49,11 @@ def reset(to: ResetTo, value: int = 0, places: tuple[Place, ...] | None = (("t",
         (reset(ResetTo.EARLIEST), 10, ""),
         (reset(ResetTo.LATEST), 100, ""),
         (reset(ResetTo.OFFSET, 42), 42, ""),
-        (reset(ResetTo.OFFSET, 3), 10, "t-0 begins at 10: 3 becomes 10"),
-        (reset(ResetTo.OFFSET, 300), 100, "t-0 ends at 100: 300 becomes 100"),
+        (reset(ResetTo.OFFSET, 3), 10, "t-0 begins at offset 10: using 10 instead of 3"),
+        (reset(ResetTo.OFFSET, 300), 100, "t-0 ends at offset 100: using 100 instead of 300"),
         (reset(ResetTo.SHIFT, 5), 25, ""),
         (reset(ResetTo.SHIFT, -5), 15, ""),
-        (reset(ResetTo.SHIFT, -15), 10, "t-0 begins at 10: 5 becomes 10"),
+        (reset(ResetTo.SHIFT, -15), 10, "t-0 begins at offset 10: using 10 instead of 5"),
         (reset(ResetTo.TIME, 1_700_000_000_000, times={("t", 0): 77}), 77, ""),
         (reset(ResetTo.TIME, 1_700_000_000_000, times={("t", 0): -1}), 100, ""),
         (reset(ResetTo.FILE, filed={"g": {("t", 0): 60}}), 60, ""),
@@ -66,7 +66,7 @@ def test_each_way_of_resetting(operation: ResetGroups, new: int, warning: str) -
     [step] = plan.steps
     assert step.risk is Risk.DISRUPTIVE
     assert step.arguments == {"group": "g", "type": "classic", "offsets": [["t", 0, new]]}
-    assert step.sentence == f"move group g: t-0 20 -> {new} ({new - 20:+})"
+    assert step.sentence == f"reset the offsets of group g: t-0 20 -> {new} ({new - 20:+})"
     assert step.undo is not None
     assert step.undo.arguments == {"group": "g", "type": "classic", "offsets": [["t", 0, 20]]}
     assert plan.changes[0].before == {"state": "Empty", "offsets": {"t-0": 20}}
@@ -74,7 +74,7 @@ def test_each_way_of_resetting(operation: ResetGroups, new: int, warning: str) -
 
 def test_what_is_there_already_is_left_out() -> None:
     plan = reset(ResetTo.CURRENT).plan(seen(g=group(t_0=20)))
-    assert (plan.steps, plan.notes) == ((), ("group g is at these offsets already",))
+    assert (plan.steps, plan.notes) == ((), ("group g is already at the requested offsets",))
     some = reset(ResetTo.EARLIEST, places=None).plan(seen(g=group(t_0=10, t_1=5)))
     assert moved(some) == {"g": {"t-1": 0}}
 
@@ -82,7 +82,7 @@ def test_what_is_there_already_is_left_out() -> None:
 def test_all_topics_are_those_that_the_group_has_positions_in() -> None:
     plan = reset(ResetTo.LATEST, places=None).plan(seen(g=group(t_1=5, u_0=0, gone_3=9)))
     assert moved(plan) == {"g": {"t-1": 50, "u-0": 7}}
-    assert plan.warnings == ("gone-3 does not exist any more: the position of group g in it stays",)
+    assert plan.warnings == ("gone-3 no longer exists: the committed offset of group g is not changed",)
 
 
 def test_where_a_group_has_no_position() -> None:
@@ -90,12 +90,12 @@ def test_where_a_group_has_no_position() -> None:
     with pytest.raises(OperationFailed, match="group g has no committed offset in t-0 to shift from"):
         reset(ResetTo.SHIFT, 1).plan(seen(g=group()))
     plan = reset(ResetTo.LATEST).plan(seen(g=None))
-    assert plan.warnings == ("group g does not exist: this makes it",)
+    assert plan.warnings == ("group g does not exist and will be created",)
     assert plan.changes[0].before is None
     assert plan.steps[0].undo is not None
     assert plan.steps[0].undo.action == "group.delete"
     typo = ResetGroups(("biling",), ResetTarget(ResetTo.LATEST), (("t", 0),), HELD, existing=("billing",))
-    assert typo.plan(seen()).warnings == ("group biling does not exist: this makes it; did you mean billing?",)
+    assert typo.plan(seen()).warnings == ("group biling does not exist and will be created; did you mean billing?",)
     with pytest.raises(OperationFailed, match="group g does not exist"):
         reset(ResetTo.LATEST, places=None).plan(seen(g=None))
 
@@ -107,7 +107,7 @@ def test_a_group_with_members_is_refused_or_passed_over() -> None:
     both = ResetGroups(("g", "h"), ResetTarget(ResetTo.LATEST), (("t", 0),), HELD, skip_live=True)
     plan = both.plan(seen(g=live, h=group(t_0=20)))
     assert moved(plan) == {"h": {"t-0": 100}}
-    assert plan.warnings[0].endswith("; left as it is")
+    assert plan.warnings[0].endswith("; the group is skipped")
     assert plan.wants.looks == (group_resource("h"),)
 
 
@@ -211,13 +211,13 @@ def test_committed_offsets_are_deleted() -> None:
     with pytest.raises(OperationFailed, match=r"group g reads t-0 \(desk on h\)"):
         DeleteOffsets("g", (("t", None),)).plan(seen(g=live))
     assert moved(DeleteOffsets("g", (("u", None),)).plan(seen(g=live))) == {"g": {"u-0": None}}
-    with pytest.raises(OperationFailed, match="offsets of a share group go by topic"):
+    with pytest.raises(OperationFailed, match="can only be deleted for a whole topic"):
         DeleteOffsets("g", (("t", (0,)),)).plan(seen(g=group(kind="share", t_0=1, t_1=1)))
 
 
 def test_groups_are_deleted() -> None:
     plan = DeleteGroups(("a", "b"), if_exists=True).plan(seen(a=group(t_0=1), b=None))
-    assert [step.sentence for step in plan.steps] == ["delete classic group a and its position"]
+    assert [step.sentence for step in plan.steps] == ["delete classic group a and its committed offset"]
     assert plan.steps[0].undo is not None
     assert plan.steps[0].undo.arguments["offsets"] == [["t", 0, 1]]
     assert plan.notes == ("group b does not exist",)

@@ -33,57 +33,62 @@ def steady(
     ("looks", "known", "word", "reason"),
     [
         # one look
-        (window(1, (10, 10)), READ, "ok", "everything is read"),
-        (window(1, (10, 10)), UNREAD, "ok", "everything is read"),
-        (window(1, (5, 10)), UNREAD, "stopped", "no member reads it, and 5 records wait"),
-        (window(1, (9, 10)), UNREAD, "stopped", "no member reads it, and 1 record waits"),
-        (window(1, (5, 10)), READ, None, "5 records unread; whether the group keeps up takes more than one look"),
-        (window(1, (None, 10)), READ, None, "nothing has been committed"),
-        (window(1, (None, 0)), READ, "ok", "there is nothing to read"),
-        (window(1, (5, None)), READ, None, "the end of the partition is not known"),
+        (window(1, (10, 10)), READ, "ok", "all records are read"),
+        (window(1, (10, 10)), UNREAD, "ok", "all records are read"),
+        (window(1, (5, 10)), UNREAD, "stopped", "no member is assigned, and 5 records are unread"),
+        (window(1, (9, 10)), UNREAD, "stopped", "no member is assigned, and 1 record is unread"),
+        (window(1, (5, 10)), READ, None, "5 records unread; a lag trend needs more than one sample"),
+        (window(1, (None, 10)), READ, None, "no offset has been committed"),
+        (window(1, (None, 0)), READ, "ok", "there are no records to read"),
+        (window(1, (5, None)), READ, None, "the partition's end offset is unknown"),
         (
             window(1, (5, 10)),
             LagFacts(True, start=8),
             "warning",
-            "3 records from 5 on were deleted before they were read",
+            "3 records from offset 5 on were deleted before they were read",
         ),
         (
             window(1, (50, 10)),
             LagFacts(True, start=0, log_end=10),
             "warning",
-            "the committed offset 50 is beyond the end 10: records were lost",
+            "the committed offset 50 is beyond the end offset 10: records were lost",
         ),
         # what a transaction left behind is no lag
-        (window(1, (9, 10)), LagFacts(True, 0, 10, lag=0), "ok", "everything is read"),
+        (window(1, (9, 10)), LagFacts(True, 0, 10, lag=0), "ok", "all records are read"),
         # no member reads, or no offset moves
-        (window(10, (5, 10), (5, 20), (5, 30)), UNREAD, "stopped", "no member reads it, and 25 records wait"),
-        (window(10, (5, 10), (5, 20)), READ, None, "15 records unread; 10 s without progress is too short to judge"),
+        (window(10, (5, 10), (5, 20), (5, 30)), UNREAD, "stopped", "no member is assigned, and 25 records are unread"),
+        (
+            window(10, (5, 10), (5, 20)),
+            READ,
+            None,
+            "15 records unread; 10 s without progress is too short to count as stalled",
+        ),
         (
             window(10, (5, 10), (5, 20), (5, 30), (5, 40)),
             READ,
             "stalled",
-            "the position has not moved for 30 s, and 35 records unread",
+            "the committed offset has not moved for 30 s, with 35 records unread",
         ),
         # its last member has left
         (
             window(1, (1, 50), (2, 50), (3, 50), (4, 50), *[(4, 50)] * 6),
             UNREAD,
             "stopped",
-            "no member reads it, and 46 records wait",
+            "no member is assigned, and 46 records are unread",
         ),
         # it had moved every second: three of those are enough
         (
             window(1, (1, 50), (2, 50), (3, 50), (4, 50), *[(4, 50)] * 6),
             READ,
             "stalled",
-            "the position has not moved for 6.0 s, and 46 records unread",
+            "the committed offset has not moved for 6.0 s, with 46 records unread",
         ),
         # backwards
-        (window(5, (50, 60), (20, 60)), READ, "rewinding", "the position went back from 50 to 20"),
-        (window(5, (50, 60), (20, 60), (60, 60)), READ, "ok", "everything is read"),
-        (window(5, (50, 90), (20, 90), (55, 90), (85, 90)), READ, "ok", "the lag falls, from 40 to 5"),
+        (window(5, (50, 60), (20, 60)), READ, "rewinding", "the committed offset went back from 50 to 20"),
+        (window(5, (50, 60), (20, 60), (60, 60)), READ, "ok", "all records are read"),
+        (window(5, (50, 90), (20, 90), (55, 90), (85, 90)), READ, "ok", "the lag fell from 40 to 5"),
         # a consumer that is no member: offsets are committed, so records are read
-        (window(5, (10, 90), (40, 90), (60, 90), (80, 90)), UNREAD, "ok", "the lag falls, from 50 to 10"),
+        (window(5, (10, 90), (40, 90), (60, 90), (80, 90)), UNREAD, "ok", "the lag fell from 50 to 10"),
     ],
 )
 def test_a_window_is_judged(looks: list[LagSample], known: LagFacts, word: str | None, reason: str) -> None:
@@ -97,7 +102,7 @@ def test_one_dip_does_not_hide_a_backlog() -> None:
     looks[3] = looks[3]._replace(end=looks[3].committed)
     verdict = judge(looks, READ)
     assert verdict.word == "warning"
-    assert verdict.reason.startswith("the group reads, and 1000000 records unread do not get fewer")
+    assert verdict.reason.startswith("the group is consuming, but its lag of 1000000 records is not shrinking")
 
 
 def test_a_group_that_commits_seldom_is_not_judged_wrongly() -> None:
@@ -128,7 +133,7 @@ def test_a_backlog_that_grows_or_stays_is_a_warning() -> None:
 
 def test_what_its_own_rhythm_explains_is_no_backlog() -> None:
     verdict = judge(steady(10, 5.0, commit=100, produce=100, behind=400), READ)
-    assert (verdict.word, verdict.reason) == ("ok", "what is unread came since the last commits")
+    assert (verdict.word, verdict.reason) == ("ok", "the unread records arrived since the last commits")
 
 
 def test_rates_and_the_time_to_catch_up() -> None:
@@ -164,10 +169,10 @@ def test_no_window_is_beyond_judgement(steps: list[tuple[float, int | None, int 
 def test_a_group_is_as_well_as_its_worst_partition() -> None:
     fine, slow = LagVerdict("ok", "fine", 10.0, 5.0), LagVerdict("warning", "slow", 1.0, 2.0, None)
     dead = LagVerdict("stopped", "nobody", 0.0, 1.0)
-    unknown = LagVerdict(None, "nothing has been committed")
+    unknown = LagVerdict(None, "no offset has been committed")
     judged = judge_group([("t-0", fine), ("t-1", dead), ("t-2", dead), ("t-3", slow)], [0, 5, 6, 2])
     assert (judged.word, judged.reason, judged.commit_rate) == ("stopped", "t-1: nobody (and 1 more)", 11.0)
-    assert judge_group([("t-0", fine), ("t-1", unknown)], [0, None])[:2] == (None, "t-1: nothing has been committed")
-    assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "everything is read")
-    assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "it keeps up")
-    assert judge_group([], [])[:2] == (None, "nothing has been committed")
+    assert judge_group([("t-0", fine), ("t-1", unknown)], [0, None])[:2] == (None, "t-1: no offset has been committed")
+    assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "all records are read")
+    assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "the group keeps up")
+    assert judge_group([], [])[:2] == (None, "no offset has been committed")

@@ -78,10 +78,10 @@ def test_without_a_leader_no_node_joins() -> None:
 
 
 def test_ids_in_use_are_refused_and_that_of_a_broker_that_has_gone_is_not() -> None:
-    for node, role in ((2, "a voter"), (4, "a broker that is alive")):
+    for node, role in ((2, "a voter"), (4, "a running broker")):
         with pytest.raises(Declined, match=f"node {node} is {role}") as refused:
             welcome().refuse_taken(node)
-        assert refused.value.hint.endswith("a free one: 8")
+        assert refused.value.hint.endswith("the free id 8")
     welcome().refuse_taken(7)
     welcome().refuse_taken(9)
 
@@ -96,9 +96,11 @@ def test_fixed_voters_cannot_be_extended() -> None:
 def test_a_node_does_not_join_what_it_would_not_understand() -> None:
     able = {"metadata.version": (7, 30), "kraft.version": (0, 1)}
     welcome(levels={"metadata.version": 30, "kraft.version": 1}).refuse_unable(able)
-    with pytest.raises(Declined, match=r"runs transaction\.version at level 2, and a node .* cannot run it"):
+    with pytest.raises(
+        Declined, match=r"runs transaction\.version at level 2, and a node .* does not support this feature"
+    ):
         welcome(levels={"transaction.version": 2}).refuse_unable(able)
-    with pytest.raises(Declined, match=r"at level 31 .*, and a node of the bundled engine can run 7 to 30"):
+    with pytest.raises(Declined, match=r"at level 31 .*, and a node of the bundled engine supports levels 7 to 30"):
         welcome(levels={"metadata.version": 31}).refuse_unable(able)
 
 

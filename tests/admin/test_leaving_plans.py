@@ -97,7 +97,7 @@ def test_brokers_that_are_gone_get_nothing() -> None:
 
 def test_too_few_brokers_are_reported_with_the_topic() -> None:
     seen = snapshot(topic("a", partition(0, 1, 2, 3, 4)), topic("b", partition(0, 4)))
-    with pytest.raises(Declined, match=r"3 other brokers cannot hold what needs more: a \(4 replicas\)") as refused:
+    with pytest.raises(Declined, match=r"brokers for topic a \(4 replicas\): only 3 other brokers") as refused:
         where(seen)
     assert "lower the replication factor" in refused.value.hint
 
@@ -131,7 +131,7 @@ def test_a_node_of_this_machine_goes_in_order() -> None:
     assert [step.action for step in plan.steps] == [
         "replicas.move", "voter.remove", "node.stop", "broker.forget", "node.set-aside"
     ]  # fmt: skip
-    assert plan.steps[0].sentence == "move 1 replica of 1 topic from node 4 to the others (1, 2)"
+    assert plan.steps[0].sentence == "move 1 replica of 1 topic from node 4 to other brokers (1, 2)"
     assert {str(one.resource): one.after for one in plan.changes} == {
         "replicas a:0": {"brokers": [1, 2]},
         "voter 4": None,
@@ -146,8 +146,10 @@ def test_a_node_of_this_machine_goes_in_order() -> None:
 def test_one_that_runs_elsewhere_is_drained_and_must_then_be_stopped_there() -> None:
     plan = Decommission(4, True).plan(snapshot(topic("a", partition(0, 1, 4)), votes=True))
     assert [step.action for step in plan.steps] == ["replicas.move", "voter.remove"]
-    assert plan.warnings == ("node 4 runs on far and is not stopped from here: stop it there, then repeat this",)
-    with pytest.raises(Declined, match="holds nothing any more, but it runs on far"):
+    assert plan.warnings == (
+        "node 4 runs on far and cannot be stopped from here: stop it there, then repeat the command",
+    )
+    with pytest.raises(Declined, match="holds no replicas, but runs on far"):
         Decommission(4).plan(snapshot())
 
 
@@ -172,7 +174,7 @@ def test_a_vote_that_is_fixed_or_needed_keeps_the_node() -> None:
     seen = snapshot(votes=True)
     gone = {**(seen.states[QUORUM] or {})["voters"], "2": {"alive": False}, "3": {"alive": False}}
     states = {**seen.states, QUORUM: {"leader": 1, "voters": gone, "observers": []}}
-    with pytest.raises(Declined, match="would have 3 voters, of which 2 must be alive, and 1 are: 2, 3 did not"):
+    with pytest.raises(Declined, match="needs 2 of 3 voters alive and has 1; down or lagging: 2, 3"):
         Decommission(4).plan(seen._replace(states=states))
 
 
@@ -207,8 +209,8 @@ def test_an_observer_takes_the_vote_of_a_node_that_leaves_two_others() -> None:
 def test_a_quorum_that_would_bear_no_further_loss_is_warned_of() -> None:
     seen = _with_quorum(snapshot(votes=True, here=True), (1, 2, 4), _observer(5))
     [warning] = Decommission(4, False, HERE).plan(seen).warnings
-    assert warning.startswith("of 2 voters 2 must be alive: none of them may fail")
-    assert warning.endswith("`logctl node join --voter --data /data` adds another")
+    assert warning.startswith("the quorum needs 2 of 2 voters: no voter may fail")
+    assert warning.endswith("run `logctl node join --voter --data /data` to add a voter")
 
 
 def test_draining_alone_keeps_the_node() -> None:
@@ -248,7 +250,7 @@ def test_the_directory_of_a_removed_node_is_kept_and_its_settings_removed(tmp_pa
 def test_a_broker_that_got_replicas_meanwhile_is_not_unregistered() -> None:
     with ScriptedCluster(1, topics={"new": [1]}) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("UnregisterBroker", lambda request, version: UnregisterBrokerResponse())
-        with pytest.raises(Declined, match=r"was given replicas meanwhile: 1 replica of 1 topic: new \(1\)"):
+        with pytest.raises(Declined, match=r"new replicas during the decommission: 1 replica of 1 topic: new \(1\)"):
             forget_broker(Cluster(client), {"node_id": 1}, Deadline(5), False)
         assert scripted.brokers[1].count("UnregisterBroker") == 0
         assert forget_broker(Cluster(client), {"node_id": 4}, Deadline(5), False) == {Resource("broker", "4"): None}

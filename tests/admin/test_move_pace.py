@@ -38,7 +38,7 @@ def test_later_waves_are_estimated_at_the_rate_that_the_busiest_broker_reaches()
     assert seen.left_with(later_bytes=900, later_busiest_bytes=300) == (80, 64, 96)
 
 
-@pytest.mark.parametrize(("copied", "written", "reason"), [(0, 0, "nothing was copied"), (5, 9, "written faster")])
+@pytest.mark.parametrize(("copied", "written", "reason"), [(0, 0, "no data was copied"), (5, 9, "written faster")])
 def test_a_copy_without_an_end_is_stuck_but_not_within_the_pause_of_a_throttle(copied, written, reason):
     assert history(copied, written, 12).stuck == ""
     assert reason in history(copied, written, 30).stuck

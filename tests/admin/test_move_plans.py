@@ -51,7 +51,7 @@ def test_a_throttle_is_set_before_the_first_lot_and_removed_after_the_last() -> 
 
 def test_a_partition_that_is_there_already_is_not_moved() -> None:
     plan = MovePartitions({"a": (0,)}, (1, 2)).plan(snapshot())
-    assert (plan.steps, plan.notes) == ((), ("a:0: the replicas are on these brokers already",))
+    assert (plan.steps, plan.notes) == ((), ("a:0: the replicas are already on the target brokers",))
 
 
 @pytest.mark.parametrize(
@@ -60,7 +60,7 @@ def test_a_partition_that_is_there_already_is_not_moved() -> None:
         ({"b": None}, (1,), "topic b does not exist"),
         ({"b": (0,)}, (1,), "topic b does not exist"),
         ({"a": (2,)}, (1,), "topic a has no partition 2"),
-        ({"a": (0,)}, (1, 9), "no broker 9 is running"),
+        ({"a": (0,)}, (1, 9), "broker 9 is not running"),
     ],
 )
 def test_what_does_not_exist_is_refused(places: Any, brokers: tuple[int, ...], message: str) -> None:
@@ -81,7 +81,7 @@ def test_a_file_of_kafka_reassign_partitions_is_read() -> None:
     [
         ({"partitions": ["a:0"]}, "say to which brokers"),
         ({"to": "1"}, "no partition was named"),
-        ({"partitions": ["a:0"], "to": "1;2"}, "'1;2' does not name brokers"),
+        ({"partitions": ["a:0"], "to": "1;2"}, "'1;2' is not a list of broker ids"),
         ({"partitions": ["a:0"], "to": "1,1"}, "a broker is named twice: 1,1"),
     ],
 )
@@ -98,7 +98,7 @@ def test_only_what_moves_is_cancelled() -> None:
     assert step.undo is not None
     assert step.undo.arguments == {"partitions": [["a", 1, [1, 3]]]}
     assert CancelMoves({"a": (0,)}).plan(snapshot(MOVING)).steps == ()
-    assert CancelMoves().plan(snapshot()).notes == ("none of them is being moved",)
+    assert CancelMoves().plan(snapshot()).notes == ("no selected partition is being reassigned",)
 
 
 def execute(seen, **arguments):
@@ -131,14 +131,14 @@ ONE_RACK = {**snapshot().brokers, 1: ClusterBroker(1, WHERE, "x")}
         ("broker-down", with_topic_b(1, 9, isr=(1,)), DRAIN, "are down: 9"),
         ("moving", with_state(MOVES, **{"c:0": {}}), DRAIN, "another reassignment is running: c:0"),
         ("moving", snapshot(MOVING), {"drain": ["3"]}, "another reassignment is running: a:1"),
-        ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "these have none: 2, 3"),
+        ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "without broker.rack: 2, 3"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": 2}), {"replication_factor": ["a=1"]}, "min.insync.replicas"),
         ("disk", with_state(DISKS, log_dirs=[disk(3, 150)], sizes={("a", 0): 51}), DRAIN, "51 B on broker 3"),
         (
             "slow-throttle",
             with_state(WRITE_RATES, write_rates={("a", 0): 1 << 20}),
             DRAIN | {"throttle": "2MiB"},
-            "must be above the 2.0 MiB/s",
+            "one broker needs 2.0 MiB/s",
         ),
     ],
 )
@@ -184,14 +184,14 @@ def test_directories_on_one_volume_have_its_room_once():
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ({}, "no goal was named"),
+        ({}, "no reassignment goal was named"),
         ({"balance": "bytes", "tolerance": 101}, "percentage from 0 to 100"),
         ({"balance": "bytes"}, "does not report the sizes"),
         ({"drain": ["two"]}, "'two' is not a whole number"),
         ({"drain": ["7"]}, "broker 7 is not running and holds no replica"),
         (DRAIN | {"exclude": ["2"]}, "broker 2 is named twice"),
         (DRAIN | {"pin": ["aa"]}, "topic aa does not exist"),
-        (DRAIN | {"allow": ["all"]}, "no such gate"),
+        (DRAIN | {"allow": ["all"]}, "unknown safety gate"),
         (DRAIN | {"throttle": "fast"}, "this is not a rate"),
         (DRAIN | {"file": "moves.json"}, "the file says"),
     ],

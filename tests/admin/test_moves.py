@@ -141,7 +141,7 @@ def test_the_step_waits_for_the_replica_and_reports_progress(cluster: tuple[Clus
 def test_a_move_without_progress_times_out_and_goes_on_in_the_cluster(cluster: tuple[Cluster, Moving]) -> None:
     with pytest.raises(DeadlineExceeded, match="with 1 partition left to move") as late:
         ended(begun(cluster[0], Deadline(0.5)), lambda event: None)
-    assert "goes on moving them" in late.value.hint
+    assert "the reassignment continues" in late.value.hint
 
 
 def test_progress_renews_the_deadline() -> None:
@@ -177,5 +177,5 @@ def test_a_move_cancelled_by_another_client_is_reported_as_cancelled(cluster: tu
 
 
 def test_throttles_that_stay_are_a_failure(cluster: tuple[Cluster, Moving]) -> None:
-    with pytest.raises(OperationFailed, match="stay while partitions are moving"):
+    with pytest.raises(OperationFailed, match="cannot be removed while partitions are moving"):
         restore_throttles(cluster[0], {"claim": ThrottleClaim(1, {"a": [0]}, {}, {})._asdict()}, Deadline(5), False)

@@ -29,7 +29,7 @@ CREATED: list[tuple[CreateTopic, dict[str, Any], str]] = [
     (
         CreateTopic("a"),
         {},
-        "create topic a with the cluster's default of partitions and the cluster's replication factor",
+        "create topic a with the default number of partitions and the default replication factor",
     ),
     (
         CreateTopic("a", 3, 2, {"retention.ms": "1"}),
@@ -39,7 +39,7 @@ CREATED: list[tuple[CreateTopic, dict[str, Any], str]] = [
     (
         CreateTopic("a", assignment=((1, 2), (2, 3))),
         {"partitions": 2, "replication_factor": 2, "assignment": {"0": [1, 2], "1": [2, 3]}},
-        "create topic a with 2 partitions placed as given",
+        "create topic a with 2 partitions on the given brokers",
     ),
 ]
 
@@ -55,10 +55,10 @@ def test_creating_is_one_safe_step_whose_end_is_known(operation: CreateTopic, af
 
 
 def test_creating_what_exists_is_refused_unless_that_is_accepted() -> None:
-    with pytest.raises(OperationFailed, match="topic a exists already"):
+    with pytest.raises(OperationFailed, match="topic a already exists"):
         CreateTopic("a").plan(snapshot(topic("a")))
     plan = CreateTopic("a", if_not_exists=True).plan(snapshot(topic("a")))
-    assert (plan.changes, plan.steps, plan.notes) == ((), (), ("topic a exists already",))
+    assert (plan.changes, plan.steps, plan.notes) == ((), (), ("topic a already exists",))
 
 
 def test_what_exists_in_another_shape_is_accepted_with_a_warning_for_each_difference() -> None:
@@ -192,4 +192,4 @@ def test_near_names_are_few_and_nearest_first() -> None:
         "orders-1",
     ]
     error: LogctlError = unknown_topics(["orders"], [])
-    assert error.hint == "create it with `logctl topic create orders`"
+    assert error.hint == "run `logctl topic create orders` to create the topic"

@@ -72,7 +72,7 @@ def test_figures_that_mean_nothing_are_refused(key: str, text: str) -> None:
 
 
 def test_a_misspelt_limit_suggests_the_right_one() -> None:
-    with pytest.raises(UsageError, match="no limit 'producer_byte_rat'") as refused:
+    with pytest.raises(UsageError, match="unknown quota limit 'producer_byte_rat'") as refused:
         parse_limit("producer_byte_rat", "5")
     assert "producer_byte_rate" in refused.value.hint
 
@@ -104,12 +104,12 @@ def test_each_subject_has_one_text_and_comes_back_from_a_document() -> None:
 @pytest.mark.parametrize(
     ("subject", "key", "sentence"),
     [
-        (Subject(()), "producer_byte_rate", "No one was named"),
+        (Subject(()), "producer_byte_rate", "no user, client id or IP address was named"),
         (Subject((("user", "a"), ("ip", "10.0.0.1"))), "producer_byte_rate", "none of user with ip"),
-        (Subject((("user", ""),)), "producer_byte_rate", "a name is empty"),
+        (Subject((("user", ""),)), "producer_byte_rate", "client id or IP address is empty"),
         (ADDRESS, "producer_byte_rate", "cannot be limited for ip 10.0.0.1"),
         (ALICE, "connection_creation_rate", "cannot be limited for user alice"),
-        (ALICE, "nonsense", "no limit 'nonsense'"),
+        (ALICE, "nonsense", "unknown quota limit 'nonsense'"),
     ],
 )
 def test_what_kafka_would_refuse_is_found_before_any_request(subject: Subject, key: str, sentence: str) -> None:
@@ -129,7 +129,7 @@ def test_only_differences_are_changed_and_undo_has_the_old_values() -> None:
     assert step.undo is not None
     assert step.undo.arguments["limits"] == {"producer_byte_rate": 1024}
     assert plan.notes == (
-        "consumer_byte_rate is 4 KiB/s for user alice already",
+        "consumer_byte_rate is already 4 KiB/s for user alice",
         "request_percentage is not limited for user alice",
     )
     assert plan.risk is Risk.SAFE
@@ -138,14 +138,14 @@ def test_only_differences_are_changed_and_undo_has_the_old_values() -> None:
 def test_taking_the_last_limit_away_is_seen_as_done() -> None:
     plan = ChangeQuota(ALICE, {"producer_byte_rate": None}).plan(seen(ALICE, producer_byte_rate=1024.0))
     assert agrees({"limits": {}}, plan.changes[0].after)
-    assert plan.steps[0].sentence == "take producer_byte_rate away for user alice"
+    assert plan.steps[0].sentence == "remove producer_byte_rate for user alice"
 
 
 def test_a_rate_of_a_few_bytes_is_doubted_and_needs_a_confirmation() -> None:
     plan = ChangeQuota(ALICE, {"producer_byte_rate": 10.0}).plan(seen(ALICE))
     assert plan.risk is Risk.DISRUPTIVE
     [warning] = plan.warnings
-    assert "was a unit forgotten" in warning
+    assert "is a unit missing" in warning
     assert ChangeQuota(ALICE, {"request_percentage": 10.0}).plan(seen(ALICE)).risk is Risk.SAFE
 
 
@@ -155,7 +155,7 @@ def test_an_import_sets_what_differs_and_leaves_the_rest() -> None:
     wanted = (Quota(ALICE, {"producer_byte_rate": 2048.0}), Quota(ADDRESS, {"connection_creation_rate": 5.0}))
     plan = ImportQuotas(wanted).plan(snapshot)
     assert [str(change.resource) for change in plan.changes] == ["quota ip=10.0.0.1"]
-    assert plan.notes == ("producer_byte_rate is 2 KiB/s for user alice already",)
+    assert plan.notes == ("producer_byte_rate is already 2 KiB/s for user alice",)
     assert plan.wants.looks == (ADDRESS.resource,)
 
 

@@ -60,7 +60,7 @@ def test_what_is_so_already_needs_no_step() -> None:
 def test_what_cannot_be_is_refused() -> None:
     with pytest.raises(UsageError, match="cannot have 0 replicas"):
         Reassign(MoveGoal(factors={"a": 0})).check()
-    with pytest.raises(Declined, match="5 replicas need as many brokers, and 4 are running"):
+    with pytest.raises(Declined, match="5 replicas per partition: the number of running brokers is 4"):
         Reassign(MoveGoal(factors={"a": 5})).plan(snapshot(topic("a", (1,))))
     with pytest.raises(OperationFailed, match="topic a does not exist"):
         Reassign(MoveGoal(factors={"a": 2})).plan(snapshot(topic("b", (1,))))

@@ -61,7 +61,7 @@ def test_a_new_broker_gets_its_share_from_those_that_hold_the_most() -> None:
     seen = snapshot(topic("a", (1, 2), (2, 1), (1, 2)), topic("b", (1, 2), (2, 1), (1, 2)))
     found = {f"{one.place[0]}:{one.place[1]}": one.replicas for one in shares(3, seen)}
     assert found == {"a:0": (1, 3), "b:0": (3, 2), "a:1": (3, 1), "b:1": (2, 3)}
-    assert FillNode(1).plan(seen).notes == ("broker 1 has its share",)
+    assert FillNode(1).plan(seen).notes == ("broker 1 already has its share of the replicas",)
 
 
 def test_replicas_in_different_racks_stay_in_different_racks() -> None:
@@ -74,10 +74,10 @@ def test_a_demoted_broker_becomes_the_last_choice_of_what_it_led() -> None:
     [move, elect] = plan.steps
     assert move.arguments == {"partitions": [["a", 0, [2, 3, 1]], ["b", 0, [3, 2, 1]]]}
     assert elect.arguments["partitions"] == [["a", 0], ["b", 0]]
-    assert plan.warnings == ("1 partition without another replica in sync stay led by it",)
+    assert plan.warnings == ("the broker stays the leader of 1 partition without another in-sync replica",)
     assert "leads no partition" in DemoteNode(3).plan(snapshot(topic("a", (1, 3)))).notes[0]
 
 
 def test_a_broker_that_is_not_there_gets_nothing() -> None:
-    with pytest.raises(OperationFailed, match="broker 4 is not among the brokers"):
+    with pytest.raises(OperationFailed, match="broker 4 is not running or does not exist"):
         FillNode(4).plan(snapshot(topic("a", (1,))))

@@ -84,7 +84,7 @@ WRONG = {
         "owner: a\ntopics: [{name: x, partitions: 0}]\n",
         r"topics\[0\].partitions: '0' must be a whole number, 1 or more",
     ),
-    "a name that cannot be": ("owner: a\ntopics: [{name: 'a b'}]\n", r"topics\[0\]: 'a b' cannot be a topic's name"),
+    "a name that cannot be": ("owner: a\ntopics: [{name: 'a b'}]\n", r"topics\[0\]: 'a b' is not a valid topic name"),
     "setting without value": (
         "owner: a\ntopics:\n- name: x\n  configs:\n    retention.ms:\n",
         r"1.yaml:5: topics\[0\].configs.retention.ms: a value is missing",
@@ -99,33 +99,42 @@ WRONG = {
     ),
     "operation": (
         "owner: a\nacls:\n- {principal: 'User:a', resource_type: topic, resource_name: x, operation: reed}\n",
-        r"1.yaml:3: acls\[0\].operation: 'reed' is no operation",
+        r"1.yaml:3: acls\[0\].operation: 'reed' is not a valid operation",
     ),
     "operation of another resource": (
         "owner: a\nacls:\n- {principal: 'User:a', resource_type: group, resource_name: x, operation: write}\n",
-        r"1.yaml:3: acls\[0\]: write cannot be done to a group",
+        r"1.yaml:3: acls\[0\]: write does not apply to a group",
     ),
     "principal": (
         "owner: a\nacls:\n- {principal: a, resource_type: group, resource_name: x, operation: read}\n",
-        r"acls\[0\]: 'a' is no principal",
+        r"acls\[0\]: 'a' is not a valid principal",
     ),
     "acl of nothing": (
         "owner: a\nacls: [{principal: 'User:a', resource_type: group, operation: read}]\n",
         r"acls\[0\]: resource_name is missing",
     ),
-    "quota without a subject": ("owner: a\nquotas: [{limits: {producer_byte_rate: 1MiB}}]\n", "No one was named"),
+    "quota without a subject": (
+        "owner: a\nquotas: [{limits: {producer_byte_rate: 1MiB}}]\n",
+        "no user, client id or IP address was named",
+    ),
     "quota": (
         "owner: a\nquotas:\n- user: x\n  limits: {producer_byte_rat: 1}\n",
-        r"1.yaml:4: quotas\[0\].limits.producer_byte_rat: there is no limit",
+        r"1.yaml:4: quotas\[0\].limits.producer_byte_rat: unknown quota limit",
     ),
     "quota figure": (
         "owner: a\nquotas: [{user: x, limits: {producer_byte_rate: fast}}]\n",
-        "'fast' is not a number of",
+        "'fast' is not a rate in bytes",
     ),
-    "mechanism": ("owner: a\nusers: [{name: x, mechanisms: [PLAIN]}]\n", r"users\[0\]: 'PLAIN' is no mechanism"),
-    "a password": ("owner: a\nusers: [{name: x, password: hunter2}]\n", r"users\[0\]: a password is not written"),
+    "mechanism": (
+        "owner: a\nusers: [{name: x, mechanisms: [PLAIN]}]\n",
+        r"users\[0\]: 'PLAIN' is not a SCRAM mechanism",
+    ),
+    "a password": (
+        "owner: a\nusers: [{name: x, password: hunter2}]\n",
+        r"users\[0\]: a literal password is not accepted",
+    ),
     "scope": ("owner: a\nscope: {topic: ['*']}\n", "scope.topic: there is no such field"),
-    "empty pattern": ("owner: a\nscope: {acls: [{}]}\n", "an empty pattern"),
+    "empty pattern": ("owner: a\nscope: {acls: [{}]}\n", "the ACL pattern is empty"),
     "outside": (
         "owner: a\nscope: {topics: ['b-*']}\ntopics: [{name: c}]\n",
         "1.yaml:3: topic c is outside the scope of its owner a",

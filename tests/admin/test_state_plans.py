@@ -71,7 +71,7 @@ def test_what_is_missing_is_created_and_what_differs_is_changed_as_one_change_of
     assert sentences(plan) == [
         "add 1 partition to topic a-1, which has 2",
         "set retention.ms=5 on topic a-1",
-        "create topic a-2 with the cluster's default of partitions and the cluster's replication factor",
+        "create topic a-2 with the default number of partitions and the default replication factor",
     ]
     first = plan.changes[0]
     assert (str(first.resource), first.before, first.after) == (
@@ -90,7 +90,7 @@ def test_what_is_missing_is_created_and_what_differs_is_changed_as_one_change_of
 
 def test_what_is_as_declared_is_nothing_to_do() -> None:
     plan = state(TOPICS).plan(seen(topic("a-1", 3, {"retention.ms": "5"}), topic("a-2", 9, {"x": "1"})))
-    assert (plan.steps, plan.warnings, plan.notes) == ((), (), ("everything is as declared",))
+    assert (plan.steps, plan.warnings, plan.notes) == ((), (), ("the cluster already matches the declared state",))
 
 
 LIVE = (topic("a-1", 3, {"retention.ms": "5", "segment.ms": "9"}), topic("a-2"), topic("a-3"), topic("b-1"))
@@ -100,15 +100,15 @@ def test_undeclared_things_are_reported_and_kept() -> None:
     plan = state(TOPICS).plan(seen(*LIVE))
     assert not plan.steps
     assert plan.warnings == (
-        "setting segment.ms=9 of topic a-1 is not declared; --delete would take it away",
-        "topic a-3, which is in the scope of a, is not declared; --delete would take it away",
+        "setting segment.ms=9 of topic a-1 is not declared; --delete would remove it",
+        "topic a-3, which is in the scope of a, is not declared; --delete would remove it",
     )
 
 
 def test_delete_removes_undeclared_things_of_the_scope_only() -> None:
     plan = state(TOPICS, delete=True).plan(seen(*LIVE))
     assert sentences(plan) == [
-        "put segment.ms back to the default on topic a-1",
+        "reset segment.ms to the default on topic a-1",
         "delete topic a-3, its 1 partition and every record in it",
     ]
     assert plan.risk is Risk.DESTRUCTIVE
@@ -127,7 +127,7 @@ def test_a_scope_of_everything_does_not_cover_the_cluster_s_own() -> None:
     own = topic("__consumer_offsets")._replace(internal=True)
     wide = state("owner: a\nscope: {topics: ['*']}\n", delete=True)
     assert not wide.plan(seen(own)).steps
-    with pytest.raises(OperationFailed, match=r"s.yaml:2: topic __consumer_offsets is the cluster's own"):
+    with pytest.raises(OperationFailed, match=r"s.yaml:2: topic __consumer_offsets is an internal topic"):
         state("owner: a\ntopics: [{name: __consumer_offsets}]\n").plan(seen(own))
 
 
@@ -206,11 +206,11 @@ def test_undeclared_access_is_reported_by_kind() -> None:
 def test_undeclared_access_goes_with_delete_after_everything_else() -> None:
     plan = state(ACCESS, delete=True).plan(strange_world())
     assert sentences(plan) == [
-        "take request_percentage away for user a-app",
-        "take request_percentage away for user a-old",
+        "remove request_percentage for user a-app",
+        "remove request_percentage for user a-old",
         "remove the ACL: allow User:a-app write on topic a-1",
-        "take SCRAM-SHA-512 from user a-app; the password cannot be brought back",
-        "delete user a-old; the password cannot be brought back",
+        "delete the SCRAM-SHA-512 password of user a-app; the password cannot be restored",
+        "delete user a-old; the password cannot be restored",
     ]
 
 
@@ -263,7 +263,8 @@ def test_settings_of_a_running_reassignment_are_not_declared() -> None:
     plan = state(declared).plan(seen(there))
     assert plan.steps == ()
     assert plan.warnings[0] == (
-        "s.yaml:2: leader.replication.throttled.replicas belongs to a reassignment and is not applied; leave it out"
+        "s.yaml:2: leader.replication.throttled.replicas belongs to a reassignment and is not applied; "
+        "remove it from the file"
     )
 
 
@@ -271,6 +272,6 @@ def test_shorter_retention_and_more_partitions_need_confirmation() -> None:
     shorter = state("owner: a\ntopics: [{name: a-1, configs: {retention.ms: 1h}}]\n")
     plan = shorter.plan(seen(topic("a-1", configs={"retention.ms": "7200000"})))
     assert plan.risk is Risk.DESTRUCTIVE
-    assert plan.warnings == ("a lower retention.ms deletes records of topic a-1 that lie beyond it, for good",)
+    assert plan.warnings == ("a lower retention.ms permanently deletes records of topic a-1 beyond the new limit",)
     more = state("owner: a\ntopics: [{name: a-1, partitions: 3}]\n")
     assert more.plan(seen(topic("a-1", 2))).risk is Risk.DISRUPTIVE

@@ -58,11 +58,11 @@ def test_several_topics_are_one_plan_with_a_step_for_each() -> None:
 
 
 def test_one_topic_that_exists_keeps_all_from_being_created_unless_that_is_accepted() -> None:
-    with pytest.raises(OperationFailed, match="topic b exists already"):
+    with pytest.raises(OperationFailed, match="topic b already exists"):
         CombinedOperation("create 2 topics", (CreateTopic("a"), CreateTopic("b"))).plan(snapshot(topic("b")))
     accepting = CombinedOperation("create", (CreateTopic("a"), CreateTopic("b", if_not_exists=True)))
     plan = accepting.plan(snapshot(topic("b")))
-    assert (len(plan.steps), plan.notes) == (1, ("topic b exists already",))
+    assert (len(plan.steps), plan.notes) == (1, ("topic b already exists",))
 
 
 # -- alter -------------------------------------------------------------------------------------------------------------
@@ -84,7 +84,7 @@ def test_partitions_and_settings_are_one_change_of_one_topic() -> None:
 def test_what_is_so_already_needs_no_step() -> None:
     plan = AlterTopic("a", 2, (), {"retention.ms": "7"}).plan(snapshot(topic("a", 2), settings=HELD))
     assert (plan.steps, plan.changes) == ((), ())
-    assert plan.notes == ("topic a has 2 partitions already", "retention.ms is 7 on topic a already")
+    assert plan.notes == ("topic a already has 2 partitions", "retention.ms is already 7 on topic a")
 
 
 @pytest.mark.parametrize("wanted", [AlterTopic("a"), AlterTopic("a", None, ((1,),), {"x": "1"}), AlterTopic("a", 0)])
@@ -94,7 +94,7 @@ def test_altering_nothing_is_refused_before_any_request(wanted: AlterTopic) -> N
 
 
 def test_fewer_partitions_are_refused() -> None:
-    with pytest.raises(OperationFailed, match="can only become more"):
+    with pytest.raises(OperationFailed, match="partition count cannot be reduced"):
         AddPartitions("a", 1).plan(snapshot(topic("a", 2)))
 
 
@@ -118,7 +118,9 @@ def test_throttles_of_a_move_are_not_taken_over() -> None:
     throttled = {"leader.replication.throttled.replicas": "0:1", "retention.ms": "7"}
     plan = CloneTopic("a", "b").plan(snapshot(topic("a", 1, throttled)))
     assert plan.changes[0].after == {"partitions": 1, "replication_factor": 1, "configs": {"retention.ms": "7"}}
-    assert any("leader.replication.throttled.replicas of a is about its own" in warning for warning in plan.warnings)
+    assert any(
+        "leader.replication.throttled.replicas of a belongs to a reassignment" in warning for warning in plan.warnings
+    )
 
 
 def test_a_definition_from_elsewhere_needs_no_source_here() -> None:
@@ -176,11 +178,11 @@ def test_topic_takes_names_and_expressions_joined_by_commas_as_apaches_tools_do(
 def test_the_clusters_own_topics_are_left_by_patterns_and_refused_by_name() -> None:
     plan = DeleteTopics((), patterns=("*",)).plan(THERE)
     assert [str(change.resource) for change in plan.changes] == ["topic a1", "topic a2", "topic b"]
-    assert plan.notes == ("topic __own is the cluster's own and is left",)
-    with pytest.raises(Declined, match="topic __own is the cluster's own") as caught:
+    assert plan.notes == ("topic __own is an internal topic and is skipped",)
+    with pytest.raises(Declined, match="topic __own is an internal topic") as caught:
         DeleteTopics(("a1", "__own")).plan(THERE)
     assert "--internal" in caught.value.hint
-    assert DeleteTopics(("__own",), internal=True).plan(THERE).warnings == ("topic __own is the cluster's own",)
+    assert DeleteTopics(("__own",), internal=True).plan(THERE).warnings == ("topic __own is an internal topic",)
 
 
 def test_nothing_named_is_refused() -> None:
@@ -189,9 +191,9 @@ def test_nothing_named_is_refused() -> None:
 
 
 def test_a_pattern_has_to_be_asked_for() -> None:
-    with pytest.raises(UsageError, match=r"a\* cannot be a topic's name") as caught:
+    with pytest.raises(UsageError, match=r"a\* is not a valid topic name") as caught:
         DeleteTopics(("a*",)).check()
-    assert caught.value.hint == "for every topic that matches: --matching 'a*'"
+    assert caught.value.hint == "to select every matching topic, use --matching 'a*'"
 
 
 # -- selecting ---------------------------------------------------------------------------------------------------------

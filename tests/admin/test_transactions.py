@@ -86,7 +86,7 @@ def test_one_that_is_over_needs_nothing() -> None:
 
 def test_one_that_does_not_hang_is_left_to_its_coordinator() -> None:
     held = seen(ABORT.resource, {**OPEN, "held_by": "pay", "held_state": "Ongoing"})
-    with pytest.raises(OperationFailed, match=r"does not hang: its coordinator knows it: .* pay") as refused:
+    with pytest.raises(OperationFailed, match=r"is not hanging: the coordinator reports that .* pay") as refused:
         ABORT.plan(held)
     assert "logctl txn terminate pay" in refused.value.hint
     forced = ABORT._replace(forced=True).plan(held)
@@ -117,14 +117,14 @@ def test_an_open_transaction_is_terminated_and_its_timeout_stays() -> None:
     [step], [change] = plan.steps, plan.changes
     assert (step.action, plan.risk) == ("transaction.terminate", Risk.DESTRUCTIVE)
     assert step.arguments == {"transactional_id": "pay", "timeout_ms": 60_000}
-    assert "fence its producer (7, epoch 3) and abort what it has written to 2 partitions" in step.sentence
+    assert "fence its producer (7, epoch 3) and abort its writes to 2 partitions" in step.sentence
     assert change.after == {"open": False}
 
 
 def test_a_transactional_id_with_nothing_open_needs_nothing() -> None:
     plan = TERMINATE.plan(seen(TERMINATE.resource, {**ONGOING, "open": False, "state": "CompleteCommit"}))
     assert plan.steps == ()
-    assert plan.notes == ("transactional id pay has no transaction open: it is CompleteCommit",)
+    assert plan.notes == ("transactional id pay has no open transaction: its state is CompleteCommit",)
 
 
 def test_an_unknown_transactional_id_is_refused() -> None:
@@ -137,5 +137,5 @@ def test_an_unknown_transactional_id_is_refused() -> None:
 
 def test_states_are_spelt_as_kafka_spells_them() -> None:
     assert Wanted(("ongoing", "PREPARECOMMIT")).check().states == ("Ongoing", "PrepareCommit")
-    with pytest.raises(UsageError, match="--state open: there is no such state"):
+    with pytest.raises(UsageError, match="--state open: unknown transaction state"):
         Wanted(("open",)).check()

@@ -26,7 +26,10 @@ def test_a_trim_reports_deleted_records_and_estimated_bytes() -> None:
     plan = Trim({("a", 0): 30, ("a", 1): 10}).plan(snapshot(a_0=(10, 110, 1000), a_1=(0, 20, 500)))
     assert plan.title == "trim 2 partitions of topic a"
     [step] = plan.steps
-    assert step.sentence == "delete 30 records of topic a, about 450 bytes: partition 0 before 30, 1 before 10"
+    assert (
+        step.sentence
+        == "delete 30 records of topic a, about 450 bytes: partition 0 before offset 30, 1 before offset 10"
+    )
     assert (step.risk, step.undo) == (Risk.DESTRUCTIVE, None)
     assert step.arguments == {"cuts": [["a", 0, 30], ["a", 1, 10]]}
     assert [(str(one.resource), one.before, one.after) for one in plan.changes] == [
@@ -38,20 +41,20 @@ def test_a_trim_reports_deleted_records_and_estimated_bytes() -> None:
 def test_each_topic_is_a_step_of_its_own() -> None:
     plan = Trim({("a", 0): 5, ("b", 0): 5}).plan(snapshot(a_0=(0, 5, None), b_0=(0, 6, None)))
     assert [step.sentence for step in plan.steps] == [
-        "delete 5 records of topic a: partition 0 before 5",
-        "delete 5 records of topic b: partition 0 before 5",
+        "delete 5 records of topic a: partition 0 before offset 5",
+        "delete 5 records of topic b: partition 0 before offset 5",
     ]
-    assert plan.warnings == ("every record of a:0 goes",)
+    assert plan.warnings == ("every record of a:0 will be deleted",)
     assert plan.title == "trim 2 topics"
 
 
 def test_what_starts_there_already_is_nothing_to_do() -> None:
     plan = Trim({("a", 0): 5}).plan(snapshot(a_0=(7, 9, 1)))
-    assert (plan.steps, plan.notes) == ((), ("a:0 starts at 7 already",))
+    assert (plan.steps, plan.notes) == ((), ("a:0 already starts at offset 7",))
 
 
 def test_nothing_can_be_cut_behind_the_end() -> None:
-    with pytest.raises(OperationFailed, match="a:0 ends at 9, so nothing can be cut at 10"):
+    with pytest.raises(OperationFailed, match="a:0 ends at offset 9, so it cannot be trimmed to offset 10"):
         Trim({("a", 0): 10}).plan(snapshot(a_0=(0, 9, 1)))
 
 
@@ -79,13 +82,13 @@ def test_a_file_of_kafka_delete_records_is_read() -> None:
     [
         ("", "f: the file is empty"),
         ('{"partitions": {}}', "an object with a list `partitions`"),
-        ('{"partitions": [], "version": 2}', "version 2 is not known"),
+        ('{"partitions": [], "version": 2}', "version 2 is not supported"),
         ('{"partitions": [{"topic": "a", "partition": 0}]}', r"f, partitions\[0\]: `offset` is missing"),
         ('{"partitions": [{"topic": 1, "partition": 0, "offset": 0}]}', r"`topic` is missing or is not a string"),
         ('{"partitions": [{"topic": "a", "partition": 0, "offset": -2}]}', "not a number of -1 or more"),
         (
             json.dumps({"partitions": [{"topic": "a", "partition": 0, "offset": offset} for offset in (1, 2)]}),
-            "a:0 is there twice",
+            "a:0 is listed twice",
         ),
     ],
 )

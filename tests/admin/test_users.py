@@ -69,7 +69,7 @@ def test_a_password_that_a_file_cannot_hold_is_missed_with_what_to_do(monkeypatc
 
 
 def test_what_exists_is_not_created_again_and_what_does_not_is_not_altered() -> None:
-    with pytest.raises(OperationFailed, match="user alice exists already"):
+    with pytest.raises(OperationFailed, match="user alice already exists"):
         CreateUser("alice", HIDDEN).plan(seen(alice=["SCRAM-SHA-256"]))
     with pytest.raises(OperationFailed, match="user alcie does not exist") as refused:
         AlterUser("alcie", HIDDEN).plan(seen(alice=["SCRAM-SHA-256"]))
@@ -96,7 +96,7 @@ def test_deleting_removes_all_or_one_of_the_mechanisms() -> None:
     one = DeleteUser("alice", ("SCRAM-SHA-256",)).plan(both)
     assert one.changes[0].after == {"mechanisms": {"SCRAM-SHA-256": None}}
     none = DeleteUser("alice", ("SCRAM-SHA-512",)).plan(seen(alice=["SCRAM-SHA-256"]))
-    assert none.notes == ("user alice has no SCRAM-SHA-512",)
+    assert none.notes == ("user alice has no SCRAM-SHA-512 password",)
     assert DeleteUser("bob", if_exists=True).plan(both).notes == ("user bob does not exist",)
     with pytest.raises(OperationFailed, match="user bob does not exist"):
         DeleteUser("bob").plan(both)

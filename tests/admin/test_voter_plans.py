@@ -74,21 +74,24 @@ def test_an_observer_becomes_a_voter_and_undo_reverses_it() -> None:
     assert step.arguments == {"node_id": 4, "directory_id": directory(4), "listeners": [HERE]}
     assert step.undo is not None
     assert (step.undo.action, step.undo.arguments) == ("voter.remove", step.arguments)
-    assert plan.warnings == ("of 4 voters 3 must be alive: 1 of them may fail, no more than of 3",)
+    assert plan.warnings == ("the quorum needs 3 of 4 voters: 1 may fail, the same as with 3",)
 
 
 def test_what_has_a_vote_already_is_left_alone() -> None:
-    assert add(snapshot(*THREE, one(4))).notes == ("node 4 has a vote already",)
+    assert add(snapshot(*THREE, one(4))).notes == ("node 4 is already a voter",)
 
 
 @pytest.mark.parametrize(
     ("seen", "complaint"),
     [
         (snapshot(*THREE), "node 4 does not follow the metadata log"),
-        (snapshot(*THREE, observers=(one(4, alive=False),)), "has not been level with the leader for 10 s"),
-        (snapshot(*THREE, observers=(one(4), one(4, at=directory(9)))), "several directories"),
-        (snapshot(*THREE, one(4, at=directory(9))), "votes with another directory"),
-        (snapshot(*THREE, one(4, alive=False, at=directory(9)), observers=(one(4),)), "votes with another"),
+        (
+            snapshot(*THREE, observers=(one(4, alive=False),)),
+            "has not caught up with the quorum leader in the last 10 s",
+        ),
+        (snapshot(*THREE, observers=(one(4), one(4, at=directory(9)))), "several directory ids"),
+        (snapshot(*THREE, one(4, at=directory(9))), "a voter with another directory"),
+        (snapshot(*THREE, one(4, alive=False, at=directory(9)), observers=(one(4),)), "a voter with another"),
         (snapshot(*THREE, observers=(one(4),), level=0), r"fixed by controller.quorum.voters \(kraft.version 0\)"),
     ],
 )
@@ -103,10 +106,10 @@ def test_of_two_directories_the_one_that_is_named_votes() -> None:
 
 
 def test_the_controller_listener_is_required_and_an_address() -> None:
-    with pytest.raises(UsageError, match="no address was given at which other voters reach node 4"):
+    with pytest.raises(UsageError, match="no controller listener was given for node 4"):
         AddVoter(4, ()).check()
     for wrong in ("10.0.0.4:9093", "CONTROLLER://:9093", "CONTROLLER://a:0", "CONTROLLER://a:b"):
-        with pytest.raises(UsageError, match="is not NAME://HOST:PORT"):
+        with pytest.raises(UsageError, match="is not in the form NAME://HOST:PORT"):
             AddVoter(4, (wrong,)).check()
     with pytest.raises(UsageError, match="is not an identifier"):
         AddVoter(4, (HERE,), "short").check()
@@ -119,7 +122,7 @@ def test_a_vote_is_taken_away_and_can_be_given_back() -> None:
     assert (step.risk, step.undo and step.undo.action) == (Risk.DISRUPTIVE, "voter.add")
     assert step.undo is not None
     assert step.undo.arguments["listeners"] == [HERE]
-    assert plan.warnings == ("of 2 voters 2 must be alive: none of them may fail, no more than of 1",)
+    assert plan.warnings == ("the quorum needs 2 of 2 voters: no voter may fail, the same as with 1",)
 
 
 def test_one_that_is_gone_may_always_lose_its_vote() -> None:
@@ -127,9 +130,9 @@ def test_one_that_is_gone_may_always_lose_its_vote() -> None:
 
 
 def test_a_vote_stays_where_the_rest_would_have_no_majority() -> None:
-    with pytest.raises(Declined, match="would have 2 voters, of which 2 must be alive, and 1 are: 3") as refused:
+    with pytest.raises(Declined, match="needs 2 of 2 voters alive and has 1; down or lagging: 3") as refused:
         RemoveVoter(2).plan(snapshot(one(1), one(2), one(3, alive=False)))
-    assert refused.value.hint == "start node 3 first, or take its vote away instead"
+    assert refused.value.hint == "start node 3 first, or remove that voter instead"
     with pytest.raises(Declined, match="is the only voter"):
         RemoveVoter(1).plan(snapshot(one(1)))
     with pytest.raises(OperationFailed, match="has no leader"):
@@ -143,8 +146,8 @@ def test_fixed_voters_are_kept_and_a_hint_is_given() -> None:
 
 
 def test_without_a_vote_there_is_none_to_take_away() -> None:
-    assert RemoveVoter(4).plan(snapshot(*THREE)).notes == ("node 4 has no vote",)
-    assert "does not vote with that directory" in RemoveVoter(1, directory(9)).plan(snapshot(*THREE)).notes[0]
+    assert RemoveVoter(4).plan(snapshot(*THREE)).notes == ("node 4 is not a voter",)
+    assert "not the given id" in RemoveVoter(1, directory(9)).plan(snapshot(*THREE)).notes[0]
 
 
 # -- on the wire -------------------------------------------------------------------------------------------------------
@@ -180,7 +183,7 @@ def test_the_guard_looks_again_before_the_vote_goes() -> None:
         scripted.answer("DescribeQuorum", lambda request, version: response(3))
         scripted.answer("RemoveRaftVoter", lambda request, version: RemoveRaftVoterResponse())
         arguments = {"node_id": 2, "directory_id": directory(2), "listeners": []}
-        with pytest.raises(Declined, match="2 must be alive, and 1 are"):
+        with pytest.raises(Declined, match="needs 2 of 2 voters alive and has 1"):
             remove_voter(Cluster(client), arguments, Deadline(5), False)
         assert scripted.brokers[1].count("RemoveRaftVoter") == 0
         arguments = {"node_id": 3, "directory_id": directory(3), "listeners": []}

@@ -29,7 +29,7 @@ def test_a_replaced_password_logs_in_with_no_mechanism(node: ScramNode) -> None:
 def test_replacing_the_password_of_one_mechanism_warns_of_the_other(node: ScramNode) -> None:
     node.logctl("user", "create", "bob", *PASSWORD, P="old")
     done = node.logctl("user", "alter", "bob", "--mechanism", BOTH[0], *PASSWORD, P="new")
-    assert "the old password for SCRAM-SHA-512 still logs in" in done.out + done.err
+    assert "the old password for SCRAM-SHA-512 stays valid" in done.out + done.err
     assert [node.admits("bob", "old", mechanism) for mechanism in BOTH] == [False, True]
 
 
@@ -78,7 +78,7 @@ def test_names_and_addresses_of_an_acl_are_stored_as_brokers_compare_them(node: 
 @pytest.mark.parametrize("host", ["localhost", "10.0.0.0/33", "10.0.0.0/255.0.0.0"])
 def test_a_host_that_no_client_can_match_is_refused(node: ScramNode, host: str) -> None:
     done = node.logctl("acl", "grant", "--deny-host", host, "--topic", "pay", "--operation", "all", "-y")
-    assert (done.code, "nor a range of addresses" in done.err) == (2, True)
+    assert (done.code, "not an IP address or CIDR range" in done.err) == (2, True)
 
 
 def test_an_imported_acl_for_a_host_name_causes_a_warning(node: ScramNode, tmp_path: Path) -> None:

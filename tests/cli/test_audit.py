@@ -222,8 +222,8 @@ def test_a_plan_of_another_command_is_refused(shell: Shell, name: str) -> None:
     path = planned(shell, "topic", "create", name)
     refused = shell("topic", "delete", "--plan", str(path), "-y", code=2)
     assert refused.err == (
-        f"error: {path} is not a plan for `logctl topic delete`: it would create topic {name} with the cluster's "
-        f"default of partitions and the cluster's replication factor\n"
+        f"error: {path} is not a plan for `logctl topic delete`: it would create topic {name} with the default "
+        f"number of partitions and the default replication factor\n"
         f"hint: carry it out with `logctl topic create --plan {path}`\n"
     )
     assert shell.states() == []

@@ -14,7 +14,7 @@ def test_a_setting_is_set_shown_and_put_back(logctl: Logctl, topic: str) -> None
     assert done == (
         0,
         "",
-        f"warning: a lower retention.ms deletes records of topic {topic} that lie beyond it, for good\n"
+        f"warning: a lower retention.ms permanently deletes records of topic {topic} beyond the new limit\n"
         f"changed topic {topic}: retention.ms=60000, segment.ms=7000\n",
     )
     listed = logctl("config", "list", "--topic", topic)
@@ -32,7 +32,7 @@ def test_a_setting_is_set_shown_and_put_back(logctl: Logctl, topic: str) -> None
 def test_what_is_so_already_is_left_alone(logctl: Logctl, name: str) -> None:
     topic = make_topic(logctl, name, "--config", "retention.ms=5")
     again = logctl("config", "set", "--topic", topic, "retention.ms=5")
-    assert again == (0, "", f"retention.ms is 5 on topic {topic} already; nothing to do\n")
+    assert again == (0, "", f"retention.ms is already 5 on topic {topic}; nothing to do\n")
     absent = logctl("config", "unset", "--topic", topic, "segment.ms")
     assert absent == (0, "", f"segment.ms is not set on topic {topic}; nothing to do\n")
 
@@ -68,7 +68,7 @@ def broker_left_as_it_was(logctl: Logctl) -> Iterator[None]:
 @pytest.mark.usefixtures("broker_left_as_it_was")
 def test_a_broker_s_setting_comes_before_that_of_all_brokers(logctl: Logctl) -> None:
     assert logctl("config", "set", "--broker-defaults", "log.retention.ms=7000", "-y").err == (
-        "warning: a lower log.retention.ms deletes records of all brokers that lie beyond it, for good\n"
+        "warning: a lower log.retention.ms permanently deletes records of all brokers beyond the new limit\n"
         "changed all brokers: log.retention.ms=7000\n"
     )
     assert logctl("config", "get", "--broker", "1", "log.retention.ms").out == "7000\n"
@@ -101,9 +101,9 @@ def test_a_name_that_was_meant_is_suggested(logctl: Logctl, topic: str) -> None:
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [
-        (["list"], "say whose settings are meant"),
-        (["list", "--topic", "a", "--broker", "1"], "one kind of thing at a time"),
-        (["list", "--broker", "one"], "a broker is named by its id"),
+        (["list"], "no topic, broker or other entity was named"),
+        (["list", "--topic", "a", "--broker", "1"], "different types cannot be combined"),
+        (["list", "--broker", "one"], "is not a numeric broker id"),
         (["get", "--topic", "a"], "no setting was named"),
         (["set", "--topic", "a"], "no setting was named"),
         (["set", "--topic", "a", "retention.ms"], "a setting has the form name=value"),
@@ -113,7 +113,7 @@ def test_a_name_that_was_meant_is_suggested(logctl: Logctl, topic: str) -> None:
         (["list", "--entity-type", "moons", "--entity-name", "a"], "it is one of topics, brokers"),
         (["list", "--entity-type", "topics", "--entity-default"], "there are no defaults of topics"),
         (["diff", "--topic", "a"], "only one was named"),
-        (["append", "--topic", "a", "cleanup.policy="], "no entry was named"),
+        (["append", "--topic", "a", "cleanup.policy="], "no list entry was named"),
         (["set", "--broker", "1", "ssl.key.password=hush"], "a secret on the command line can be read by others"),
         (["set", "--broker", "1", "ssl.key.password=env:NOT_THERE"], "NOT_THERE is not set"),
     ],
@@ -141,14 +141,14 @@ def test_it_grows_as_apache_writes_it_too(logctl: Logctl, topic: str) -> None:
     flags = ("--topic", topic, "--partitions", "2", "--replica-assignment", "1")
     assert logctl("topic", "add-partitions", *flags, "-y").code == 0
     again = logctl("topic", "add-partitions", topic, "2")
-    assert again == (0, "", f"topic {topic} has 2 partitions already; nothing to do\n")
+    assert again == (0, "", f"topic {topic} already has 2 partitions; nothing to do\n")
 
 
 def test_partitions_only_become_more(logctl: Logctl, name: str) -> None:
     topic = make_topic(logctl, name, "--partitions", "3")
     fewer = logctl("topic", "add-partitions", topic, "2")
     assert (fewer.code, fewer.out) == (1, "")
-    assert fewer.err.startswith(f"error: topic {topic} has 3 partitions, and they can only become more\n")
+    assert fewer.err.startswith(f"error: topic {topic} has 3 partitions, and the partition count cannot be reduced\n")
     assert logctl("topic", "add-partitions", topic, "5", "--replica-assignment", "1").code == 2
     placed = logctl("topic", "add-partitions", topic, "4", "--replica-assignment", "99", "--dry-run")
     assert "INVALID_REPLICA_ASSIGNMENT" in placed.err
@@ -161,7 +161,8 @@ def test_a_pattern_of_topics_to_change_has_to_be_asked_for(logctl: Logctl, topic
     assert refused == (
         2,
         "",
-        f"error: {topic}* cannot be a topic's name\nhint: for every topic that matches: --topics-matching '{topic}*'\n",
+        f"error: {topic}* is not a valid topic name\n"
+        f"hint: to select every matching topic, use --topics-matching '{topic}*'\n",
     )
     assert logctl("config", "set", "--topics-matching", f"{topic}*", "segment.ms=70000").code == 0
     assert logctl("config", "get", "--topic", f"{topic}*", "segment.ms").out == "70000\n"

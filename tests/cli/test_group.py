@@ -167,7 +167,7 @@ def test_lag_is_what_lies_between_the_commit_and_the_end(logctl: Logctl, bootstr
     assert (done.code, done.err) == (0, "")
     headline, verdict, titles, *rows = done.out.splitlines()
     assert headline.startswith(f"group {group}, state Empty, partitions 2, total lag 2, oldest unread ")
-    assert verdict == f"stopped: {pair}-0: no member reads it, and 2 records wait"
+    assert verdict == f"stopped: {pair}-0: no member is assigned, and 2 records are unread"
     assert titles.split() == ["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "TIME-LAG", "VERDICT", "CLIENT-ID"]
     assert [row.split()[:5] for row in rows] == [[pair, "0", "1", "3", "2"], [pair, "1", "0", "0", "0"]]
     assert rows[1].split()[5:] == ["0", "ms", "ok", "-"]
@@ -216,7 +216,7 @@ def test_every_format_has_the_same_values(logctl: Logctl, bootstrap: str, pair: 
     assert row == {
         "group": group, "topic": pair, "partition": "0", "committed": "1", "start": "0", "end": "3", "log_end": "3",
         "lag": "2", "reads": "", "writes": "", "catch_up": "", "verdict": "stopped", "client_id": "",
-        "reason": "no member reads it, and 2 records wait", "member": "", "host": "", "leader_epoch": "",
+        "reason": "no member is assigned, and 2 records are unread", "member": "", "host": "", "leader_epoch": "",
         "type": "classic", "state": "Empty", "total_lag": "2", "members": "0", "uncommitted_lag": "2", "waits_for": "",
     }  # fmt: skip
     assert logctl("group", "lag", group, "--no-headers").out.splitlines()[2].split()[:5] == [pair, "0", "1", "3", "2"]
@@ -236,7 +236,7 @@ def test_a_reset_shows_each_partition_and_runs_after_confirmation(
     asked = logctl(*reset)
     assert (asked.code, "add -y to go ahead" in asked.err) == (5, True)
     assert logctl(*reset, "--execute").code == 0
-    assert logctl(*reset, "--dry-run").out == f"group {group} is at these offsets already; nothing to do\n"
+    assert logctl(*reset, "--dry-run").out == f"group {group} is already at the requested offsets; nothing to do\n"
 
 
 # -- what is not there -------------------------------------------------------------------------------------------------
@@ -304,7 +304,7 @@ def test_a_group_is_changed_by_its_name_alone(
         refused = logctl("group", *change, *flags, meant, "-y")
         assert (refused.code, refused.err) == (
             1,
-            f"error: group {meant} does not exist\nhint: for every group that matches: --matching '{meant}'\n",
+            f"error: group {meant} does not exist\nhint: to select every matching group, use --matching '{meant}'\n",
         )
     assert logctl("group", "delete", "--matching", meant, "-y").code == 0
     assert logctl("group", "list", other, "-o", "name").out == ""

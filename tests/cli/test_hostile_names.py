@@ -186,7 +186,7 @@ def test_a_typed_name_is_repeated_with_escapes(words: tuple[str, ...], name: str
 @pytest.mark.parametrize("name", [*NAMES[:6], "x" * 250])
 def test_topics_cannot_be_created_by_such_names(name: str) -> None:
     done = logctl("127.0.0.1:1", "topic", "create", name, "-y", code=2)
-    assert "cannot be a topic's name" in done.err
+    assert "is not a valid topic name" in done.err
 
 
 @pytest.mark.parametrize("name", NAMES)

@@ -75,10 +75,10 @@ def test_three_grow_to_four_and_shrink_back(folder: Path) -> None:
     assert "node 4 holds 2 replicas of 1 topic: orders (2)" in refused.err
     preview = logctl_in(folder, "node", "decommission", "4", "--drain", *place, "--dry-run")
     assert preview.out.splitlines()[:4] == [
-        "move 2 replicas of 1 topic from node 4 to the others (1, 2, 3) [disruptive]",
+        "move 2 replicas of 1 topic from node 4 to other brokers (1, 2, 3) [disruptive]",
         "stop node 4 [disruptive, no way back]",
         "unregister broker 4 [disruptive, no way back]",
-        f"set {folder}/node-4 aside",
+        f"set {folder}/node-4 aside by renaming it",
     ]
     slowly = ("--throttle", "50MiB", "--batch", "1")
     logctl_in(folder, "node", "decommission", "4", "--drain", *slowly, *place, "-y")
@@ -103,7 +103,7 @@ def test_a_node_that_joins_with_a_vote_can_replace_one_that_is_gone(folder: Path
     assert voters(folder) == {1, 2, 3, 4}
     again = logctl_in(folder, "node", "join", "--voter", "--node-id", "4", "--detach", "--data", str(folder))
     assert "node 4 runs already" in again.err
-    assert "has a vote already" in again.err
+    assert "is already a voter" in again.err
     first = local_nodes.nodes_in(folder)[0]
     assert first.pid is not None
     os.kill(first.pid, signal.SIGKILL)
@@ -155,7 +155,7 @@ def test_a_directory_of_its_own_gets_settings_that_it_can_be_started_with(
     assert f"{tmp_path}/four belongs to node 4, not to node 9" in own("four", "--node-id", "9", code=5).err
     assert "is that of a node without a vote" in own("four", "--voter", code=2).err
     elsewhere = logctl_in(folder, "node", "decommission", "4", "-y", code=5)
-    assert "holds nothing any more, but it runs on 127.0.0.1" in elsewhere.err
+    assert "holds no replicas, but runs on 127.0.0.1" in elsewhere.err
     logctl_in(folder, "node", "decommission", "4", "-y", "--data", str(tmp_path / "four"))
     assert (tmp_path / "removed-four").exists()
 

@@ -34,12 +34,12 @@ def test_apaches_spelling_is_accepted(logctl: Logctl, name: str) -> None:
 def test_what_exists_is_refused_or_accepted_as_asked(logctl: Logctl, topic: str) -> None:
     again = logctl("topic", "create", topic)
     assert (again.code, again.out) == (1, "")
-    assert again.err.startswith(f"error: topic {topic} exists already\nhint: add --if-not-exists")
+    assert again.err.startswith(f"error: topic {topic} already exists\nhint: add --if-not-exists")
     accepted = logctl("topic", "create", topic, "--partitions", "2", "--if-not-exists")
     assert accepted == (
         0,
         "",
-        f"warning: topic {topic} has partitions 1, not 2\ntopic {topic} exists already; nothing to do\n",
+        f"warning: topic {topic} has partitions 1, not 2\ntopic {topic} already exists; nothing to do\n",
     )
 
 
@@ -49,7 +49,7 @@ def test_a_dry_run_shows_the_plan_and_creates_nothing(logctl: Logctl, name: str)
     )
     assert done == (
         3,
-        f"create topic {name} with 2 partitions and the cluster's replication factor\n"
+        f"create topic {name} with 2 partitions and the default replication factor\n"
         f"topic {name}\n  + partitions: 2\n  + configs.retention.ms: 5\n",
         "nothing was changed: this was a dry run\n",
     )
@@ -64,7 +64,7 @@ def test_a_change_is_reported_to_machines_as_well(logctl: Logctl, name: str) -> 
     assert report["changes"][0]["name"] == name
     assert report["changes"][0]["now"]["partitions"] == 1
     nothing = yaml.safe_load(logctl("topic", "create", name, "--if-not-exists", "-o", "yaml").out)
-    assert (nothing["changed"], nothing["notes"]) == (False, [f"topic {name} exists already"])
+    assert (nothing["changed"], nothing["notes"]) == (False, [f"topic {name} already exists"])
 
 
 # -- list --------------------------------------------------------------------------------------------------------------

@@ -84,7 +84,7 @@ def test_logctl_moves_levels_and_follows_a_file(engine: str, tmp_path: Path) -> 
         for partition in "01":
             logctl("record", "produce", "orders", "--partition", partition, stdin=b"record\n" * 1000)
         move = "logdir", "move", "--broker", "1", "--allow", "disk", "-y"
-        assert f"these do: {first}, {second}" in logctl(*move, "orders", "--to", "/absent", code=1)
+        assert f"usable log directories: {first}, {second}" in logctl(*move, "orders", "--to", "/absent", code=1)
         logctl(*move, "orders", "--to", second, "--throttle", "10MiB")
         assert (in_second(), logctl("reassign", "throttle", "show", "-o", "name")) == (["orders-0", "orders-1"], "")
         logctl(*move)

@@ -190,7 +190,7 @@ def test_a_node_is_drained_under_load_and_gets_its_replicas_back(logctl, tools, 
     [plan] = json.loads(logctl("reassign", "plan", "--drain", 3, "--save", file, "-o", "json").out)["plans"]
     assert plan["copied_bytes"] == plan["least_bytes"] > 500_000
     assert "2 partitions in 2 waves" in logctl("reassign", "show", file, "--batch", 1, "--throttle", "none").out
-    assert "not begun" in logctl("reassign", "verify", file, code=6).out
+    assert "not started" in logctl("reassign", "verify", file, code=6).out
     with steady_load(logctl.address, logctl.topic):
         logctl("reassign", "execute", file, "--batch", 1, *ANY_DISK, "-y")
         logctl.has([1, 2], [2, 1], [1, 2], [2, 1])
@@ -316,7 +316,7 @@ def test_a_destination_disk_is_full(commands, tmp_path, small_disk):
         before = logctl.throttles()
         logctl.begin_slowly("--replace", "1=3")
         leave_free(small_disk, 3 << 20)
-        assert logctl.status()["stuck"] == "the disk of broker 3 has no room for the rest"
+        assert logctl.status()["stuck"] == "the disk of broker 3 has no room for the rest of the partition"
         logctl("reassign", "cancel", "-y")
         settles(logctl.throttles, before)
         assert "no room for 9.6 MiB on broker 3" in logctl("reassign", "execute", "--drain", 1, "-y", code=5).err

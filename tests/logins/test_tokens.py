@@ -91,6 +91,6 @@ def test_a_token_past_its_expiry_is_refused_before_it_is_removed(ours, tmp_path)
 
 def test_no_token_is_left_when_its_file_cannot_be_made(ours, tmp_path):
     before = listed(ours, "ann")
-    assert "exists already" in ours.logctl(user(ours, "ann"), "token", "create", str(tmp_path), code=2).err
+    assert "already exists" in ours.logctl(user(ours, "ann"), "token", "create", str(tmp_path), code=2).err
     assert "cannot be written" in ours.logctl(user(ours, "ann"), "token", "create", f"{tmp_path}/a/b", code=1).err
     assert listed(ours, "ann") == before

@@ -48,7 +48,7 @@ def test_a_range_holds_for_its_addresses(logctl: Logctl, topic: str, hosts: str,
     logctl(f"acl grant --principal {ME} {hosts} --operation describe --topic {topic} -y")
     assert (topic in logctl("topic list -o name").out.split()) is allowed
     assert explained(logctl, f"--operation describe --topic {topic} --host 127.0.0.1")["allowed"] is allowed
-    assert "depends on the host" in explained(logctl, f"--operation describe --topic {topic}")["reason"]
+    assert "depends on the client's host" in explained(logctl, f"--operation describe --topic {topic}")["reason"]
 
 
 def test_the_cluster_refuses_a_malformed_range(logctl: Logctl) -> None:

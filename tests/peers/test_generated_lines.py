@@ -37,7 +37,7 @@ COMPARED = {
     "kafka-reassign-partitions": (Placement, 12),
 }
 REFUSED_ON_PURPOSE = re.compile(
-    "can only be used with|not a pattern|nor a range of addresses|square brackets inside|no replacement for this"
+    "can only be used with|not a pattern|not an IP address or CIDR range|square brackets inside|no replacement for this"
     "|has no setting (producer_byte_rate|SCRAM)|a broker is named twice"
 )
 """Lines of which Apache's script drops a part, or stores what can have no effect: docs/from-apache.md lists them."""

@@ -186,7 +186,7 @@ def interrupt_trigger(kafka: Kafka, topic: str, number: int) -> None:
 def test_a_trigger_says_that_an_idle_topic_did_not_shrink_and_ends_on_a_busy_one(kafka: Kafka) -> None:
     own = compacted_topic(kafka, "prices")
     idle = kafka("compact trigger prices --wait -y").err
-    assert "it did not shrink" in idle
+    assert "the topic did not shrink" in idle
     assert "active segment" in idle
     with written_to(kafka, "prices"):
         assert "did not shrink" not in kafka("compact trigger prices -y").err
@@ -235,8 +235,8 @@ def test_a_stopped_broker_leaves_lists_incomplete_and_deletions_pending(kafka: K
 def test_a_broker_is_decommissioned_by_draining_it(kafka: Kafka) -> None:
     kafka("topic create leaving --replica-assignment 2")
     kafka.produce("leaving", 10)
-    assert "stop it now" in kafka("playbook run drain-and-decommission -p node=2 -y").err
+    assert "stop the broker now" in kafka("playbook run drain-and-decommission -p node=2 -y").err
     wait_until(lambda: kafka.replicas("leaving") == [[1]], "the move")
     assert kafka("record consume leaving --count").out == "10\n"
-    assert "stop it now" in kafka("node decommission 2 -y").err
+    assert "stop the broker now" in kafka("node decommission 2 -y").err
     kafka("playbook run replace-dead-broker -p dead=3 -p new=2 -y")

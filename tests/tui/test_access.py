@@ -95,7 +95,7 @@ def test_an_acl_is_granted_and_exactly_that_revoked(apache):
     with dashboard(apache.address, "acls") as dash:
         dash.wait_for("returns")
         dash.press("e")
-        dash.wait_for("User:alice read on topic orders: allowed (an ACL allows it)")
+        dash.wait_for("User:alice read on topic orders: allowed (an ACL allows the operation)")
         dash.press("escape", "K")
         dash.wait_for("--principal User:alice --operation read --topic orders")
         dash.press("escape", "n")

@@ -115,7 +115,7 @@ def test_a_long_form_shows_its_problem_on_a_small_terminal(node):
         dash.press("enter")
         dash.wait_for("enter preview")
         dash.press("enter")
-        dash.wait_for("say where to")
+        dash.wait_for("exactly one reset target")
 
 
 def test_enter_shows_the_cluster_of_a_context(node, tmp_path):

@@ -67,5 +67,5 @@ def test_whose_settings_an_argument_means():
         "group a b": ("group", "a b"),
         "all brokers": ("all", "brokers"),
     }
-    with pytest.raises(UsageError, match="named by its id"):
+    with pytest.raises(UsageError, match="is not a numeric broker id"):
         entity_of("broker one")

@@ -28,7 +28,7 @@ def principals_of(principal: Names, deny_principal: Names, host: Names, deny_hos
     found = PrincipalsAndHosts(*principals, *hosts)
     check_literal(found.allowed + found.denied, found.allowed_hosts + found.denied_hosts)
     if not list(found.each()):
-        raise UsageError("no principal was named", "--principal User:NAME; 'User:*' is everyone")
+        raise UsageError("no principal was named", "add --principal User:NAME; 'User:*' matches every user")
     return found
 
 

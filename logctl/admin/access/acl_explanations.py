@@ -74,14 +74,23 @@ def cases_of(
     check_literal(principals, hosts)
     named = [(kind, name.strip()) for kind, name in resources]
     if len(principals) != 1 or len(hosts) > 1:
-        raise UsageError("one principal is explained at a time, from one host at most", "--principal User:NAME")
+        raise UsageError(
+            "access can be explained for exactly one principal and at most one host",
+            "give --principal User:NAME once, and --host at most once",
+        )
     if not named or not operations:
-        raise UsageError("an operation and a resource are needed", "--operation read --topic TOPIC")
+        raise UsageError(
+            "explaining access requires an operation and a resource",
+            "add an operation and a resource, for example --operation read --topic TOPIC",
+        )
     host = "" if not hosts or hosts[0] == ANYWHERE else hosts[0]
     for kind, _ in named:
         for operation in operations:
             if operation not in OPERATIONS[kind]:
-                raise UsageError(f"{operation} cannot be done to a {kind}", f"only {', '.join(OPERATIONS[kind])}")
+                raise UsageError(
+                    f"operation {operation} does not apply to a {kind}",
+                    f"use one of these operations: {', '.join(OPERATIONS[kind])}",
+                )
     return [AccessCase(principals[0], host, operation, *resource) for resource in named for operation in operations]
 
 
@@ -97,7 +106,7 @@ def explain(rules: Iterable[Rule], case: AccessCase, settings: AuthorizerSetting
         return general
     listed = ", ".join(f"{ANSWERS[answer.allowed]} from {answer.case.host}" for answer in exceptions)
     applying = dict.fromkeys(rule for answer in (*exceptions, general) for rule in answer.rules)
-    reason = f"it depends on the host: {listed}, otherwise {ANSWERS[general.allowed]}"
+    reason = f"access depends on the client's host: {listed}, otherwise {ANSWERS[general.allowed]}"
     return Explanation(case, None, reason, tuple(applying), ())
 
 
@@ -114,7 +123,7 @@ def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: Authoriz
         if wider.allowed and own.allowed:
             return own._replace(rules=own.rules + wider.rules, changes=own.changes + wider.changes)
         if wider.allowed or (wider.allowed is None and own.allowed is False):
-            reason = f"{alternative.operation} on the cluster is enough, and there {wider.reason}"
+            reason = f"{alternative.operation} on the cluster is sufficient; for the cluster, {wider.reason}"
             changes = wider.changes if wider.allowed else own.changes
             return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes)
     return own
@@ -145,9 +154,9 @@ def _explain_right(rules: Sequence[Rule], case: AccessCase, settings: Authorizer
     allowed: bool | None = decision.allowed
     reason = decision.cause
     if decision.entry is not None:
-        reason = "an ACL allows it" if allowed else "an ACL denies it"
+        reason = "an ACL allows the operation" if allowed else "an ACL denies the operation"
     if settings.allow_without_acl is None and not index.covers(question.resource, question.name) and not allowed:
-        allowed, reason = None, f"no ACL is for this resource, so {ALLOW_WITHOUT_ACL} decides"
+        allowed, reason = None, f"this resource has no ACL, so {ALLOW_WITHOUT_ACL} decides"
     elif allowed is False and settings.super_users is None:
         reason += f", unless the principal is one of {SUPER_USERS}"
     if case.principal in (settings.super_users or ()):

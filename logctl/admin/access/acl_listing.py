@@ -17,14 +17,14 @@ ANSWERS = {True: "allowed", False: "denied", None: "unknown"}
 
 
 class ListedAcl(TypedDict):
-    name: Annotated[str, "the whole ACL in words"]
-    principal: Annotated[str, "who, e.g. 'User:alice'; 'User:*' is everyone"]
-    host: Annotated[str, "from where; '*' is anywhere"]
-    resource_type: Annotated[str, "topic, group, cluster, transactional-id, delegation-token or user"]
-    resource_name: Annotated[str, "a name, a beginning of names (see pattern_type), or '*' for every one"]
-    pattern_type: Annotated[str, "literal or prefixed"]
-    operation: Annotated[str, "all, read, write, create, delete, alter, describe, ..."]
-    permission: Annotated[str, "allow or deny"]
+    name: Annotated[str, "the ACL as one line of text"]
+    principal: Annotated[str, "the principal that the ACL applies to, e.g. 'User:alice'; 'User:*' is everyone"]
+    host: Annotated[str, "the client address that the ACL applies to; '*' is any host"]
+    resource_type: Annotated[str, "resource type: topic, group, cluster, transactional-id, delegation-token or user"]
+    resource_name: Annotated[str, "the resource's name or name prefix (see pattern_type); '*' is any name"]
+    pattern_type: Annotated[str, "how resource_name is matched: literal or prefixed"]
+    operation: Annotated[str, "the ACL's operation: all, read, write, create, delete, alter, describe, ..."]
+    permission: Annotated[str, "the ACL's permission type: allow or deny"]
 
 
 LISTED = Listing(
@@ -44,21 +44,21 @@ LISTED = Listing(
 
 
 class AppliedAcl(ListedAcl):
-    role: Annotated[str, "decides, or shadowed by the one that does"]
+    role: Annotated[str, "'decides' for the ACL that decides access, 'shadowed' for other matching ACLs"]
 
 
 class ExplainedAccess(TypedDict):
-    name: Annotated[str, "the question in words"]
-    allowed: Annotated[bool | None, "null: it depends on the host, or on a setting that the brokers do not show"]
+    name: Annotated[str, "the principal, operation and resource that were checked"]
+    allowed: Annotated[bool | None, "whether access is allowed; null: depends on the host or an unreported setting"]
     reason: str
     acls: Annotated[list[AppliedAcl], "the ACLs that apply, the deciding one first"]
-    changes: Annotated[list[str], "the commands that would turn the answer, all of them together"]
+    changes: Annotated[list[str], "the commands that, run together, would reverse the access decision"]
 
 
 def _answer(item: Mapping[str, Any]) -> str:
     answer = ANSWERS[item["allowed"]]
     aim = "deny" if item["allowed"] else "allow"
-    ways = "".join(f"  to {aim} it: {neutral(command)}\n" for command in item["changes"])
+    ways = "".join(f"  to {aim} access: {neutral(command)}\n" for command in item["changes"])
     return f"{neutral(item['name'])}: {answer} ({neutral(item['reason'])})\n{ways}"
 
 

@@ -62,7 +62,7 @@ def word_from(what: str, text: str) -> str:
     for word in _CODES[what]:
         if word.replace("-", "") == plain:
             return word
-    raise UsageError(f"{text!r} is no {what}", f"there are {', '.join(_CODES[what])}")
+    raise UsageError(f"{text!r} is not a valid {what}", f"valid values: {', '.join(_CODES[what])}")
 
 
 class Rule(NamedTuple):
@@ -99,19 +99,22 @@ class Rule(NamedTuple):
         """Raises UsageError for a rule that would never have an effect, or that Kafka refuses."""
         check_principal(self.principal)
         if self.resource_type not in OPERATIONS:
-            raise UsageError(f"{self.resource_type!r} is no resource type", f"there are {', '.join(OPERATIONS)}")
+            raise UsageError(
+                f"{self.resource_type!r} is not a valid resource type", f"valid resource types: {', '.join(OPERATIONS)}"
+            )
         if not self.resource_name:
-            raise UsageError(f"which {self.resource_type}? A rule needs a name, or '*' for every one")
+            raise UsageError(f"an ACL needs a {self.resource_type} name, or '*' for any name")
         if self.pattern_type not in _OF_RULES:
-            raise UsageError(f"a rule's pattern is literal or prefixed, not {self.pattern_type}")
+            raise UsageError(f"an ACL's pattern type must be literal or prefixed, not {self.pattern_type}")
         if self.permission not in ("allow", "deny"):
-            raise UsageError(f"a rule allows or denies; {self.permission!r} is neither")
+            raise UsageError(f"an ACL's permission must be allow or deny, not {self.permission!r}")
         if self.resource_type == "cluster" and (self.resource_name, self.pattern_type) != (CLUSTER_NAME, "literal"):
-            raise UsageError(f"the cluster is named {CLUSTER_NAME}, literally")
+            raise UsageError(f"a cluster ACL must have the resource name {CLUSTER_NAME} and the pattern type literal")
         possible = OPERATIONS[self.resource_type]
         if self.operation != "all" and self.operation not in possible:
             raise UsageError(
-                f"{self.operation} cannot be done to a {self.resource_type}", f"only all, {', '.join(possible)}"
+                f"operation {self.operation} does not apply to a {self.resource_type}",
+                f"use one of these operations: all, {', '.join(possible)}",
             )
 
 
@@ -119,7 +122,9 @@ def check_principal(principal: str) -> None:
     """Raises UsageError for a principal without its type."""
     kind, colon, name = principal.partition(":")
     if not colon or not kind or not name:
-        raise UsageError(f"{principal!r} is no principal", f"write its type too: User:{principal or 'NAME'}")
+        raise UsageError(
+            f"{principal!r} is not a valid principal", f"include the principal type: User:{principal or 'NAME'}"
+        )
 
 
 def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
@@ -129,16 +134,16 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
     it, unless literal was given for a resource that can have such a name."""
     pattern = "literal" if given is None else word_from("pattern type", given)
     if pattern not in _OF_RULES:
-        raise UsageError(f"a rule's pattern is literal or prefixed, not {pattern}")
+        raise UsageError(f"an ACL's pattern type must be literal or prefixed, not {pattern}")
     literally = pattern == "literal" and given is not None
     for kind, name in names:
         if name.strip() == ANYWHERE or "*" not in name or (literally and kind != "topic"):
             continue
         stem = name.rstrip("*")
-        hint = "ACLs are for one name, for every one ('*'), or with --pattern prefixed for those that begin so"
+        hint = "give an exact resource name, '*' for any name, or a name prefix with --pattern prefixed"
         if stem and "*" not in stem:
-            hint = f"for every {kind} that begins so: {stem} with --pattern prefixed"
-        raise UsageError(f"{name} would be the name of one {kind}, not a pattern", hint)
+            hint = f"to match every {kind} with this prefix, use {stem} with --pattern prefixed"
+        raise UsageError(f"an ACL treats {name} as the literal name of one {kind}, not as a pattern", hint)
     return pattern
 
 
@@ -147,19 +152,22 @@ def check_literal(principals: Iterable[str], hosts: Iterable[str]) -> None:
     for principal in principals:
         check_principal(principal)
         if principal.endswith("*") and principal.partition(":")[2] != ANYWHERE:
-            raise UsageError(f"{principal} would be one user of that name, not a pattern", f"everyone is {ANYONE}")
+            raise UsageError(
+                f"an ACL treats {principal} as the literal name of one user, not as a pattern",
+                f"to match every user, write {ANYONE}",
+            )
     for host in hosts:
         if host != ANYWHERE and network_of(host) is None:
             raise UsageError(
-                f"{host} is not the address of a host, nor a range of addresses",
-                "ACLs never match host names: write 10.0.0.7 or 10.0.0.0/8; without a host an ACL holds from anywhere",
+                f"host {host} is not an IP address or CIDR range",
+                "ACLs never match host names: write 10.0.0.7 or 10.0.0.0/8, or omit the host to match any host",
             )
 
 
 def ineffective(rule: Rule) -> str:
     """Why an ACL that Kafka stores would miss the clients that it seems to name; empty when there is no doubt."""
     if rule.host != ANYWHERE and network_of(rule.host) is None:
-        return "its host is no IP address or range, and ACLs never match host names"
+        return "the host is not an IP address or range, and ACLs never match host names"
     if rule.host != java_spelling(rule.host):
         return f"Apache Kafka matches this address only when it is written {java_spelling(rule.host)}"
     if any(name != name.strip() for name in (*rule.principal.split(":", 1), rule.resource_name)):

@@ -93,7 +93,7 @@ class Grant(NamedTuple):
     def check(self) -> None:
         """Raises UsageError for a rule that means nothing."""
         if not self.rules:
-            raise UsageError("no ACL was described", "say who (--principal), what (--operation) and on what (--topic)")
+            raise UsageError("no ACL was specified", "give --principal, --operation and a resource such as --topic")
         for rule in self.rules:
             rule.check()
 
@@ -104,7 +104,7 @@ class Grant(NamedTuple):
         present = set(rules_seen(snapshot))
         wanted = dict.fromkeys(self.rules)
         missing = [rule for rule in wanted if rule not in present]
-        notes = tuple(f"{rule} exists already" for rule in wanted if rule in present)
+        notes = tuple(f"{rule} already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
         doubts = (f"{rule} may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
         warnings = (*doubts, *_lockouts(missing, present))
@@ -120,7 +120,9 @@ class Revoke(NamedTuple):
     def check(self) -> None:
         """Raises UsageError for a filter that could mean every rule of the cluster."""
         if self.wanted.is_open:
-            raise UsageError("that would remove ACLs of everyone on everything", "name a principal or a resource")
+            raise UsageError(
+                "the filter would remove the ACLs of all principals on all resources", "name a principal or a resource"
+            )
 
     def wants(self) -> Wants:
         return Wants(looks=(EVERY,))
@@ -188,8 +190,8 @@ def _lockouts(missing: Iterable[Rule], present: Iterable[Rule]) -> Iterable[str]
     fresh = {rule.resource: None for rule in missing if (rule.resource_type, *rule[3:5]) not in had}
     for resource in fresh:
         yield (
-            f"this is the first ACL on {resource}: where allow.everyone.if.no.acl.found=true, "
-            "nobody else may use it from now on"
+            f"this is the first ACL on {resource}: if allow.everyone.if.no.acl.found=true, principals without an ACL "
+            "lose access"
         )
 
 

@@ -20,12 +20,12 @@ _DAY_MS: Final = 86_400_000
 
 
 class ListedCertificate(TypedDict):
-    name: Annotated[str, "path of the file, whose first certificate this is"]
+    name: Annotated[str, "path of the certificate file; only its first certificate is listed"]
     subject: str
-    names: Annotated[list[str], "hosts and addresses that it is valid for"]
-    expires: Annotated[int, "milliseconds since 1970"]
-    days_left: Annotated[int, "whole days; negative after the end"]
-    state: Annotated[str, f"valid, expiring (less than {SOON_DAYS} days left) or expired"]
+    names: Annotated[list[str], "host names and IP addresses that the certificate is valid for"]
+    expires: Annotated[int, "when the certificate expires, in ms since 1970"]
+    days_left: Annotated[int, "whole days until the certificate expires; negative once expired"]
+    state: Annotated[str, f"the certificate's state: valid, expiring (less than {SOON_DAYS} days left) or expired"]
 
 
 LISTED: Final = Listing(
@@ -64,7 +64,7 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
 
     for one in wanted:
         if "/" in one.name or one.name in ("", ".", "..", "ca"):
-            raise UsageError(f"{one.name!r} cannot be the name of a certificate")
+            raise UsageError(f"{one.name!r} is not a valid certificate name")
     is_new = not (folder / CERTIFICATE).exists()
     authority = CertificateAuthority.create(folder) if is_new else CertificateAuthority(folder)
     made = [folder / CERTIFICATE] if is_new else []
@@ -73,7 +73,9 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
     for one in left:
         if bool(before.get(one.name, one.names)) != bool(one.names):
             kind = "client" if one.names else "node"
-            raise UsageError(f"{folder / one.name}.pem is the certificate of a {kind}", f"renew it with --{kind}")
+            raise UsageError(
+                f"{folder / one.name}.pem is the certificate of a {kind}", f"renew the certificate with --{kind}"
+            )
     left = [one._replace(names=tuple(dict.fromkeys((*before.get(one.name, ()), *one.names)))) for one in left]
     return made + [authority.issue(one.name, NODES if one.names else CLIENTS, one.names, days) for one in left]
 

@@ -18,7 +18,9 @@ def from_flags(texts: Sequence[str], ask: Callable[[str], str]) -> dict[str, Sec
     for text in texts:
         name, _, place = text.partition("=")
         if not name or not is_reference(place):
-            raise UsageError(f"--user {name}: name the user and where the password is", "--user NAME=file:PATH")
+            raise UsageError(
+                f"--user {name}: a user name and a password source are required", "write --user NAME=file:PATH"
+            )
         found[name] = resolve(place, f"the password of {name}", ask)
     return found
 

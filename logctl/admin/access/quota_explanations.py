@@ -43,9 +43,12 @@ class ExplainedQuota(NamedTuple):
 def names_of(user: str | None, client_id: str | None, ip: str | None) -> Names:
     """Whom to explain. Without logins every user is ANONYMOUS. Raises UsageError."""
     if ip is not None and (user is not None or client_id is not None):
-        raise UsageError("--ip is explained by itself", "without --user and --client")
+        raise UsageError(
+            "--ip cannot be combined with --user or --client",
+            "explain the quotas of an IP address in a separate command",
+        )
     if ip is None and user is None and client_id is None:
-        raise UsageError("no client was named", "--user NAME --client ID, or --ip ADDRESS")
+        raise UsageError("no client was named", "give --user NAME, --client ID or both, or --ip ADDRESS")
     if ip is not None and ("/" in ip or network_of(ip) is None):
         raise UsageError(f"--ip {ip}: this is not an IP address", "name the address of one client")
     return address(ip) if ip is not None else client("ANONYMOUS" if user is None else user, client_id or "")

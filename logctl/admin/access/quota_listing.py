@@ -16,26 +16,26 @@ if TYPE_CHECKING:
 
 
 class QuotaEntityPart(TypedDict):
-    type: Annotated[str, "user, client-id or ip"]
-    name: Annotated[str | None, "null: the default, for those without a quota of their own"]
+    type: Annotated[str, "the quota entity's type: user, client-id or ip"]
+    name: Annotated[str | None, "the user, client id or IP address; null: the default entity of the type"]
 
 
 class ListedQuota(TypedDict):
-    name: Annotated[str, "whose quota, in one text"]
-    entity: Annotated[list[QuotaEntityPart], "whose quota: one part, or a user and a client id"]
-    limits: Annotated[dict[str, float], "by name: bytes a second, percent of one thread, or a number a second"]
+    name: Annotated[str, "the entity that the quota applies to, as one string"]
+    entity: Annotated[list[QuotaEntityPart], "the quota's entity: one part, or a user and a client id"]
+    limits: Annotated[dict[str, float], "limits by name, in bytes/s, percent of one thread, or a count per second"]
 
 
 class DescribedLimit(TypedDict):
     limit: str
-    value: Annotated[float, "bytes a second, percent of one thread, or a number a second"]
-    each: Annotated[str, "'per broker', or 'of the controller': it holds for all of them together"]
+    value: Annotated[float, "the limit, in bytes per second, percent of one thread, or a count per second"]
+    each: Annotated[str, "the limit's scope: 'per broker', or 'of the controller' for the whole cluster"]
     meaning: str
 
 
 class DescribedQuota(TypedDict):
-    name: Annotated[str, "whose quota, in one text"]
-    entity: Annotated[list[QuotaEntityPart], "whose quota: one part, or a user and a client id"]
+    name: Annotated[str, "the entity that the quota applies to, as one string"]
+    entity: Annotated[list[QuotaEntityPart], "the quota's entity: one part, or a user and a client id"]
     limits: list[DescribedLimit]
 
 
@@ -99,18 +99,18 @@ DESCRIBED = Listing(
 
 
 class AppliedQuota(TypedDict):
-    role: Annotated[str, "applies, or shadowed by the one that does"]
-    of: Annotated[str, "whose quota, in one text"]
-    value: Annotated[float, "bytes a second, percent of one thread, or a number a second"]
+    role: Annotated[str, "'applies' for the quota in effect, 'shadowed' for a quota of lower precedence"]
+    of: Annotated[str, "the entity that the quota applies to, as one string"]
+    value: Annotated[float, "the limit, in bytes per second, percent of one thread, or a count per second"]
 
 
 class ExplainedLimit(TypedDict):
-    name: Annotated[str, "the limit"]
-    limit: Annotated[float | None, "null: not limited"]
-    rate: Annotated[float | None, "what is compared with the limit, on the busiest broker; null: none is reported"]
-    broker: Annotated[int | None, "that broker"]
-    pause_ms: Annotated[int | None, "for how long it makes the client pause now"]
-    quotas: Annotated[list[AppliedQuota], "the quotas that match, the one that applies first"]
+    name: Annotated[str, "the limit's name, such as producer_byte_rate"]
+    limit: Annotated[float | None, "the value of the limit in effect; null: not limited"]
+    rate: Annotated[float | None, "the client's measured rate on the busiest broker; null: not reported"]
+    broker: Annotated[int | None, "id of the broker that measures the client's highest rate"]
+    pause_ms: Annotated[int | None, "the client's current throttle time on the busiest broker"]
+    quotas: Annotated[list[AppliedQuota], "the quotas that match the client, the effective quota first"]
 
 
 def _verdict(item: Mapping[str, Any]) -> str:
@@ -121,7 +121,7 @@ def _verdict(item: Mapping[str, Any]) -> str:
     text = f"{item['name']}: {limit_text(item['name'], item['limit'])}"
     if item["rate"] is None:
         return f"{text}\n"
-    share = f"{100 * item['rate'] / item['limit']:.0f}% of it used on broker {item['broker']}"
+    share = f"{100 * item['rate'] / item['limit']:.0f}% of the limit on broker {item['broker']}"
     rate = limit_text(item["name"], float(f"{item['rate']:.3g}"))
     pause = f", paused for {duration_text(item['pause_ms'])}" if item["pause_ms"] else ""
     return f"{text}, now {rate} ({share}{pause})\n"

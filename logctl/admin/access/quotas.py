@@ -43,11 +43,11 @@ class Limit(NamedTuple):
 
 
 LIMITS: Final = {
-    "producer_byte_rate": Limit("bytes", "per broker", "bytes produced a second"),
-    "consumer_byte_rate": Limit("bytes", "per broker", "bytes fetched a second"),
-    "request_percentage": Limit("percent", "per broker", "share of one thread's time; all have threads x 100"),
-    "controller_mutation_rate": Limit("partitions", "of the controller", "partitions created or deleted a second"),
-    "connection_creation_rate": Limit("connections", "per broker", "new connections a second; for addresses only"),
+    "producer_byte_rate": Limit("bytes", "per broker", "bytes produced per second"),
+    "consumer_byte_rate": Limit("bytes", "per broker", "bytes fetched per second"),
+    "request_percentage": Limit("percent", "per broker", "percent of one network or I/O thread's time"),
+    "controller_mutation_rate": Limit("partitions", "of the controller", "partitions created or deleted per second"),
+    "connection_creation_rate": Limit("connections", "per broker", "new connections per second from an IP address"),
 }
 
 
@@ -81,11 +81,20 @@ class Subject(NamedTuple):
         kinds = [kind for kind, _ in self.parts]
         if kinds not in (["user"], ["client-id"], ["user", "client-id"], ["ip"]):
             raise UsageError(
-                "whose quota? " + (f"There is none of {' with '.join(kinds)}" if kinds else "No one was named"),
-                "with --user NAME, --client NAME, both, or --ip ADDRESS; or with their defaults: --user-defaults, ...",
+                "invalid quota entity: "
+                + (
+                    f"Kafka has no quotas for {' with '.join(kinds)}"
+                    if kinds
+                    else "no user, client id or IP address was named"
+                ),
+                "give --user NAME, --client NAME or both, or --ip ADDRESS; for a default quota, give "
+                "--user-defaults, --client-defaults or --ip-defaults",
             )
         if any(name == "" for _, name in self.parts):
-            raise UsageError("a name is empty", "for those without a quota of their own: --user-defaults, ...")
+            raise UsageError(
+                "the quota's user, client id or IP address is empty",
+                "for a default quota, give --user-defaults, --client-defaults or --ip-defaults",
+            )
 
 
 def principal_warnings(user: str | None) -> tuple[str, ...]:
@@ -148,14 +157,14 @@ def parse_limit(key: str, text: str) -> float:
     """'10MiB' or '10485760' of a byte rate, '200%' of a share, '5/s' of a rate. Raises UsageError."""
     check_key(key)
     found = _NUMBER.fullmatch(text.strip())
-    wanted = {"bytes": "a number of bytes a second: 10485760 or 10MiB", "percent": "a percentage: 200 or 200%"}
-    hint = wanted.get(LIMITS[key].unit, "a number a second")
+    wanted = {"bytes": "a rate in bytes per second (10485760 or 10MiB)", "percent": "a percentage (200 or 200%)"}
+    hint = wanted.get(LIMITS[key].unit, "a number per second")
     factor = _factor(LIMITS[key].unit, found) if found else None
     if found is None or factor is None:
         raise UsageError(f"{key}: {text!r} is not {hint}")
     value = float(found[1]) * 10.0 ** int(found[2] or 0) * factor
     if value <= 0 or not math.isfinite(value):
-        raise UsageError(f"{key}: {text!r} is not above zero", "to take a limit away: `logctl quota unset`")
+        raise UsageError(f"{key}: {text!r} is not above zero", "run `logctl quota unset` to remove a limit")
     return value
 
 
@@ -170,7 +179,7 @@ def check_key(key: str) -> None:
     """Raises UsageError for a limit that there is not."""
     if key not in LIMITS:
         near = near_names(key, LIMITS)
-        raise UsageError(f"there is no limit {key!r}", f"did you mean {' or '.join(near or LIMITS)}?")
+        raise UsageError(f"unknown quota limit {key!r}", f"did you mean {' or '.join(near or LIMITS)}?")
 
 
 def limit_text(key: str, value: float) -> str:
@@ -247,14 +256,14 @@ class ChangeQuota(NamedTuple):
         """Raises UsageError for what Kafka would refuse."""
         self.subject.check()
         if not self.changes:
-            raise UsageError("no limit was named", f"there are {', '.join(LIMITS)}")
+            raise UsageError("no quota limit was named", f"valid limits: {', '.join(LIMITS)}")
         of_address = self.subject.parts[0][0] == "ip"
         for key in self.changes:
             check_key(key)
             if (key == "connection_creation_rate") != of_address:
                 raise UsageError(
                     f"{key} cannot be limited for {self.subject.told}",
-                    "connection_creation_rate is for addresses (--ip), all others for users and clients",
+                    "use connection_creation_rate with --ip, and all other limits with --user or --client",
                 )
 
     def wants(self) -> Wants:
@@ -287,13 +296,13 @@ class ChangeQuota(NamedTuple):
         value = self.changes[key]
         if value is None:
             return f"{key} is not limited for {self.subject.told}"
-        return f"{key} is {limit_text(key, value)} for {self.subject.told} already"
+        return f"{key} is already {limit_text(key, value)} for {self.subject.told}"
 
     def _step(self, before: Mapping[str, float | None], needed: Mapping[str, float | None]) -> Step:
         entity = self.subject.entity()
         undo = Undo(
             "quota.change",
-            f"put the quota of {self.subject.told} back: {_told(before)}",
+            f"restore the quota of {self.subject.told}: {_told(before)}",
             {"entity": entity, "limits": dict(before)},
             _risk(before),
         )
@@ -327,10 +336,10 @@ class ImportQuotas(NamedTuple):
         plans = [quota.against(now.get(quota.subject, {}), snapshot.cluster_id) for quota in wanted]
         changes = tuple(change for plan in plans for change in plan.changes)
         return Plan(
-            f"import quotas of {len(self.quotas)} subjects",
+            f"import the quotas of {len(self.quotas)} entities",
             changes,
             tuple(step for plan in plans for step in plan.steps),
-            tuple(note for plan in plans for note in plan.notes) or ("the file holds no quota",) * (not plans),
+            tuple(note for plan in plans for note in plan.notes) or ("the file contains no quotas",) * (not plans),
             tuple(warning for plan in plans for warning in plan.warnings),
             snapshot.cluster_id,
             Wants(looks=tuple(change.resource for change in changes)),
@@ -356,7 +365,7 @@ def _doubts(limits: Mapping[str, float | None]) -> Iterator[str]:
 def _told(limits: Mapping[str, float | None]) -> str:
     given = [f"set {key} to {_figure(key, value)}" for key, value in limits.items() if value is not None]
     dropped = [key for key, value in limits.items() if value is None]
-    return " and ".join(given + ([f"take {', '.join(dropped)} away"] if dropped else []))
+    return " and ".join(given + ([f"remove {', '.join(dropped)}"] if dropped else []))
 
 
 def _figure(key: str, value: float) -> str:
@@ -383,7 +392,9 @@ def change(
         failed = result.error_code != errors.NONE
         said = f"cannot change the quota of {subject.told}"
         outcomes[subject.resource] = refusal(said, result.error_code, result.error_message) if failed else None
-    return outcomes or {subject.resource: OperationFailed(f"no answer about the quota of {subject.told}")}
+    return outcomes or {
+        subject.resource: OperationFailed(f"the cluster reported no result for the quota of {subject.told}")
+    }
 
 
 ACTIONS: Final = {"change": change}

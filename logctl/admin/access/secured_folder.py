@@ -49,7 +49,9 @@ def make_private(folder: Path) -> None:
             folder.chmod(0o700)
     except OSError as error:
         hint = "use a data folder that this user owns"
-        raise OperationFailed(f"{folder} cannot be closed to other users: {error.strerror}", hint) from None
+        raise OperationFailed(
+            f"cannot restrict the permissions of {folder} to its owner: {error.strerror}", hint
+        ) from None
 
 
 def secured_settings(folder: Path, client_listener: str) -> dict[str, str]:

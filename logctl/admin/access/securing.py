@@ -39,7 +39,7 @@ _STAGES: Final = ("off", "allow", "prefer", "require")
 _MODE: Final = "ssl.mode"
 _KEYSTORE: Final = "ssl.keystore.location"
 _ANONYMOUS: Final = "User:ANONYMOUS"
-_BY_HAND: Final = "go through the stages by hand: docs/security.md"
+_BY_HAND: Final = "follow the manual steps in docs/security.md"
 
 
 class SecureRequest(NamedTuple):
@@ -56,7 +56,7 @@ class SecureRequest(NamedTuple):
         folder = Path(restart.folder)
         stages = _stages_of_brokers(session.cluster, session.deadline)
         if set(stages) != {node.node_id for node in restart.nodes}:
-            raise Declined(f"the brokers that run are not exactly the nodes of {folder}", f"start all, or {_BY_HAND}")
+            raise Declined(f"the running brokers do not match the nodes in {folder}", f"start all nodes, or {_BY_HAND}")
         if not is_secured(folder):
             _refuse_own_security(session, folder)
         if self.stage == "require" and session.approach.protocol == "PLAINTEXT":
@@ -74,7 +74,10 @@ def _stages_of_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, str]:
     for entity, configs in describe_each(cluster, brokers, deadline, [_MODE, _KEYSTORE]).answers.items():
         values = {config.name: config.value for config in configs}
         if _MODE not in values:
-            raise UsageError(f"broker {entity.name} has no setting {_MODE}", "it is Apache Kafka, or an older logctl")
+            raise UsageError(
+                f"broker {entity.name} has no setting {_MODE}",
+                "`logctl node secure` needs current logctl nodes, not Apache Kafka or an older logctl",
+            )
         stages[int(entity.name)] = values[_MODE] if values.get(_KEYSTORE) else "off"
     return stages
 
@@ -83,9 +86,14 @@ def _refuse_own_security(session: Session, folder: Path) -> None:
     options = start_options.load(folder)
     given = set(options.settings).union(*options.of_nodes.values())
     if own := sorted(given & {"listeners", *secured_settings(folder, "")}):
-        raise Declined(f"the nodes have settings of their own that this depends on: {', '.join(own)}", _BY_HAND)
+        raise Declined(
+            f"the nodes have custom settings that conflict with `logctl node secure`: {', '.join(own)}", _BY_HAND
+        )
     if not admin_properties(folder).exists() and list_users(session.cluster, session.deadline, [ADMIN]).users:
-        raise Declined(f"user {ADMIN} exists, and would get another password", f"delete it first, or {_BY_HAND}")
+        raise Declined(
+            f"user {ADMIN} already exists, and securing the nodes would replace its password",
+            f"delete the user first, or {_BY_HAND}",
+        )
 
 
 class SecureNodes(NamedTuple):
@@ -101,8 +109,9 @@ class SecureNodes(NamedTuple):
             now = _STAGES.index(stage)
             if abs(wanted - now) > 1:
                 raise OperationFailed(
-                    f"node {node_id} is at stage {stage}, and could not talk to nodes at stage {self.stage}",
-                    f"first: `logctl node secure {_STAGES[now + (1 if wanted > now else -1)]}`",
+                    f"node {node_id} is at security stage {stage}, and could not connect to nodes at stage "
+                    f"{self.stage}",
+                    f"run `logctl node secure {_STAGES[now + (1 if wanted > now else -1)]}` first",
                 )
 
     def wants(self) -> Wants:
@@ -110,15 +119,19 @@ class SecureNodes(NamedTuple):
         return wants._replace(looks=(*wants.looks, Resource("security", self.restart.folder)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        title = f"take the nodes to stage {self.stage}"
+        title = f"switch the nodes to security stage {self.stage}"
         if not self.restart.nodes:
-            return Plan(title, notes=(f"all nodes are at stage {self.stage}",))
+            return Plan(title, notes=(f"all nodes are already at security stage {self.stage}",))
         restarts, folder = self.restart.plan(snapshot), Resource("security", self.restart.folder)
         before = snapshot.states[folder]
         first = f", certificates and the super user {ADMIN}" if before == {"stage": "off"} else ""
         sentence = f"store {_MODE}={self.stage}{first} in {folder.name}"
         store = Step("security.store", sentence, {"folder": folder.name, "stage": self.stage}, about=(folder,))
-        effect = "are refused from now on" if self.stage == "require" else "may do everything until stage require"
+        effect = (
+            "are refused from now on"
+            if self.stage == "require"
+            else "keep full access until `logctl node secure require`"
+        )
         return restarts._replace(
             title=title,
             changes=(Change(folder, before, {"stage": self.stage}), *restarts.changes),

@@ -14,10 +14,10 @@ if TYPE_CHECKING:
 class ListedToken(TypedDict):
     name: Annotated[str, "the id of the token"]
     owner: Annotated[str, "the principal that the token logs in as"]
-    requester: Annotated[str | None, "the principal that has created it, where the cluster reports it"]
+    requester: Annotated[str | None, "the principal that created the token; null: not reported"]
     renewers: list[str]
     issued_ms: int
-    expires_ms: Annotated[int, "when it ends unless it is renewed"]
+    expires_ms: Annotated[int, "when the token expires unless renewed, in ms since 1970"]
     renewable_until_ms: int
 
 

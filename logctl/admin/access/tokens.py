@@ -36,9 +36,11 @@ UNSET_MS: Final = -1
 _HINTS: Final = {
     errors.DELEGATION_TOKEN_AUTH_DISABLED: "give all brokers the same delegation.token.secret.key",
     errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: "log in with SASL or a client certificate, and not with a token",
-    errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED: "a token for another owner needs create-tokens on that user",
-    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as its owner, its requester or one of its renewers",
-    errors.DELEGATION_TOKEN_EXPIRED: "make a new one with `logctl token create`",
+    errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED: (
+        "to create a token for another owner, get an ACL that allows create-tokens on that user"
+    ),
+    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as the token's owner, requester or renewer",
+    errors.DELEGATION_TOKEN_EXPIRED: "run `logctl token create` to get a new token",
 }
 
 
@@ -91,7 +93,7 @@ class CreateToken(NamedTuple):
     def check(self) -> None:
         for principal in self.renewers if self.owner is None else (self.owner, *self.renewers):
             if not principal.startswith("User:") or principal == "User:":
-                raise UsageError(f"{principal!r} is no principal", "write it as User:NAME")
+                raise UsageError(f"{principal!r} is not a valid principal", "write the principal as User:NAME")
 
     def wants(self) -> Wants:
         return Wants(looks=(Resource("token-file", self.path),))
@@ -99,7 +101,7 @@ class CreateToken(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         [resource] = self.wants().looks
         if snapshot.states[resource] is not None:
-            raise UsageError(f"{self.path} exists already", "name a new file")
+            raise UsageError(f"{self.path} already exists", "choose a token file that does not exist yet")
         title = f"create a delegation token{f' for {self.owner}' if self.owner else ''} in {self.path}"
         step = Step("token.create", title, self._asdict())
         return Plan(title, (Change(resource, None, {"issued": True}),), (step,), wants=self.wants())
@@ -125,7 +127,7 @@ class ChangeTokenExpiry(NamedTuple):
             raise _unknown(self.token_id)
         title = f"{self.verb} delegation token {self.token_id} of {seen['owner']}"
         if self.period_ms != UNSET_MS:
-            title += f": it ends in {duration_text(self.period_ms)}"
+            title += f": the token expires in {duration_text(self.period_ms)}"
         risk = Risk.DESTRUCTIVE if self.verb == "expire" else Risk.SAFE
         before = {"owner": seen["owner"]}
         after = None if (self.verb, self.period_ms) == ("expire", UNSET_MS) else before
@@ -134,7 +136,9 @@ class ChangeTokenExpiry(NamedTuple):
 
 
 def _unknown(token_id: str) -> OperationFailed:
-    return OperationFailed(f"delegation token {token_id} does not exist, or is not yours", "see `logctl token list`")
+    return OperationFailed(
+        f"delegation token {token_id} does not exist, or is not yours", "run `logctl token list` to list your tokens"
+    )
 
 
 def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
@@ -153,7 +157,9 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
         local_nodes.write_private(Path(wanted.path), text)
     except OSError as error:
         _ask(cluster, ExpireDelegationTokenRequest(token.hmac, UNSET_MS), deadline)
-        raise OperationFailed(f"{wanted.path} cannot be written: {reason(error)}", "no token was kept") from None
+        raise OperationFailed(
+            f"{wanted.path} cannot be written: {reason(error)}", "the new token was expired; retry with a writable path"
+        ) from None
     return {Resource("token-file", wanted.path): None}
 
 

@@ -13,13 +13,13 @@ if TYPE_CHECKING:
 
 
 class ListedMechanism(TypedDict):
-    mechanism: Annotated[str, "SCRAM-SHA-256 or SCRAM-SHA-512"]
-    iterations: Annotated[int, "rounds of the key derivation"]
+    mechanism: Annotated[str, "the SASL mechanism: SCRAM-SHA-256 or SCRAM-SHA-512"]
+    iterations: Annotated[int, "the SCRAM iteration count of the password hash"]
 
 
 class ListedUser(TypedDict):
     name: str
-    credentials: Annotated[list[ListedMechanism], "one for each mechanism the user can log in with"]
+    credentials: Annotated[list[ListedMechanism], "the user's SCRAM credentials, one per mechanism"]
 
 
 def _said(user: Mapping[str, Any]) -> str:

@@ -41,7 +41,7 @@ MOST_ITERATIONS: Final = 16384
 """Kafka's own bounds."""
 
 _SALT_BYTES: Final = 24
-PLACES: Final = "name where it is: env:NAME, file:PATH or keyring:SERVICE/USER"
+PLACES: Final = "give the password's source: env:NAME, file:PATH or keyring:SERVICE/USER"
 
 
 class User(NamedTuple):
@@ -134,13 +134,13 @@ class Credential(NamedTuple):
             check_mechanism(self.mechanism)
         if not LEAST_ITERATIONS <= self.iterations <= MOST_ITERATIONS:
             raise UsageError(
-                f"{self.iterations} iterations: Kafka takes {LEAST_ITERATIONS} to {MOST_ITERATIONS}",
-                "more make a stolen credential harder to guess, and every login slower",
+                f"{self.iterations} iterations are out of range: Kafka accepts {LEAST_ITERATIONS} to {MOST_ITERATIONS}",
+                "more iterations make a stolen credential harder to crack, and every login slower",
             )
         if not self.password:
             raise UsageError("the password is empty")
         if isinstance(self.password, str) and not is_reference(self.password):
-            raise UsageError("a password is not written where others can read it", PLACES)
+            raise UsageError("a literal password is not accepted, because other users could read it", PLACES)
 
     def arguments(self, name: str, mechanisms: Sequence[str] = ()) -> dict[str, Any]:
         """Of the step that sets the password for these mechanisms, or for the credential's own."""
@@ -153,15 +153,15 @@ class Credential(NamedTuple):
 def check_mechanism(mechanism: str) -> None:
     """Raises UsageError for a mechanism that Kafka does not know."""
     if mechanism not in MECHANISMS:
-        raise UsageError(f"{mechanism!r} is no mechanism", f"there are {' and '.join(MECHANISMS)}")
+        raise UsageError(f"{mechanism!r} is not a SCRAM mechanism", f"valid mechanisms: {' and '.join(MECHANISMS)}")
 
 
 def check_name(name: str) -> None:
     """Raises UsageError for a name that cannot be used to log in."""
     if not name:
-        raise UsageError("a user needs a name")
+        raise UsageError("the user name is empty")
     if name == EVERY.name or not name.isprintable():
-        raise UsageError(f"{name!r} cannot be a user's name")
+        raise UsageError(f"{name!r} is not a valid user name")
 
 
 class CreateUser(NamedTuple):
@@ -182,7 +182,7 @@ class CreateUser(NamedTuple):
         _raise_failure(snapshot, self.name)
         if snapshot.states.get(resource) is not None:
             raise OperationFailed(
-                f"user {self.name} exists already", f"to give it another password: `logctl user alter {self.name}`"
+                f"user {self.name} already exists", f"run `logctl user alter {self.name}` to change the password"
             )
         credential = self.credential
         mechanisms = [credential.mechanism] if credential.mechanism else default_mechanisms(snapshot)
@@ -192,9 +192,9 @@ class CreateUser(NamedTuple):
         step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), Risk.SAFE, (resource,), undo)
         warnings = _not_enabled(mechanisms, snapshot)
         if self.name == NODE_USER:
-            warnings += (f"{NODE_USER} is the name of logctl's nodes, which refuse a SCRAM login with it",)
+            warnings += (f"{NODE_USER} is reserved for logctl's nodes, which refuse SCRAM logins with this name",)
         elif f"User:{self.name}" in (snapshot.states.get(LOGIN_SETTINGS) or {}).get("super_users", ()):
-            warnings += (f"User:{self.name} is in super.users: this user may do everything, whatever the ACLs say",)
+            warnings += (f"User:{self.name} is in super.users: this user has full access, regardless of ACLs",)
         wants = Wants(looks=(resource,))
         return Plan(f"create user {self.name}", (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 
@@ -223,9 +223,11 @@ class AlterUser(NamedTuple):
         undo, warnings = None, _not_enabled(mechanisms, snapshot)
         if fresh:
             arguments = {"name": self.name, "mechanisms": mechanisms}
-            undo = Undo("user.delete", f"take {mechanisms[0]} from user {self.name}", arguments, Risk.DISRUPTIVE)
+            undo = Undo(
+                "user.delete", f"delete the {mechanisms[0]} password of user {self.name}", arguments, Risk.DISRUPTIVE
+            )
         elif kept := ", ".join(name for name in user.mechanisms if name not in mechanisms):
-            warnings += (f"the old password for {kept} still logs in; leave out --mechanism to replace it too",)
+            warnings += (f"the old password for {kept} stays valid; omit --mechanism to replace all passwords",)
         else:
             warnings += ("clients that use the old password fail when they next connect",)
         article, risk = ("a", Risk.SAFE) if fresh else ("another", Risk.DISRUPTIVE)
@@ -257,7 +259,7 @@ class DeleteUser(NamedTuple):
             return Plan(title, (), (), (f"user {self.name} does not exist",), (), snapshot.cluster_id)
         user = _existing(snapshot, self.name)
         going = [one for one in user.mechanisms if not self.mechanisms or one in self.mechanisms]
-        notes = tuple(f"user {self.name} has no {one}" for one in self.mechanisms if one not in going)
+        notes = tuple(f"user {self.name} has no {one} password" for one in self.mechanisms if one not in going)
         if not going:
             return Plan(title, (), (), notes, (), snapshot.cluster_id)
         return self._deletion(user, going, notes, snapshot.cluster_id)
@@ -267,9 +269,9 @@ class DeleteUser(NamedTuple):
         whole = len(going) == len(user.mechanisms)
         after: State = None if whole else {"mechanisms": dict.fromkeys(going)}
         before = {"mechanisms": {one: user.mechanisms[one] for one in going}}
-        what = f"delete user {self.name}" if whole else f"take {', '.join(going)} from user {self.name}"
+        what = f"delete user {self.name}" if whole else f"delete the {', '.join(going)} password of user {self.name}"
         arguments = {"name": self.name, "mechanisms": going}
-        sentence = f"{what}; the password cannot be brought back"
+        sentence = f"{what}; the password cannot be restored"
         step = Step("user.delete", sentence, arguments, Risk.DESTRUCTIVE, (resource,))
         change = Change(resource, before, after)
         return Plan(what, (change,), (step,), notes, (), cluster_id, Wants(looks=(resource,)))
@@ -286,7 +288,7 @@ def _existing(snapshot: Snapshot, name: str) -> User:
 def unknown_user(name: str, existing: Iterable[str]) -> OperationFailed:
     """The refusal for a user that does not exist, with names that look alike."""
     near = near_names(name, existing)
-    hint = f"did you mean {' or '.join(near)}?" if near else f"create it with `logctl user create {name}`"
+    hint = f"did you mean {' or '.join(near)}?" if near else f"run `logctl user create {name}` to create the user"
     return OperationFailed(f"user {name} does not exist", hint)
 
 
@@ -400,19 +402,19 @@ def _password(arguments: Mapping[str, Any]) -> Secret:
     purpose = f"the password of user {arguments['name']}"
     if "password_from" not in arguments:
         raise UsageError(
-            f"{purpose} is not in the plan, as secrets never are",
-            "a plan can hold where it is found: make it with --password env:NAME or file:PATH",
+            f"{purpose} is not in the plan: plans never store secrets",
+            "create the plan again with --password env:NAME or file:PATH",
         )
     from logctl.security.secret_sources import resolve
 
     found = resolve(arguments["password_from"], purpose, _nobody_to_ask)
     if not found:
-        raise UsageError(f"{purpose}: it is empty at {arguments['password_from']}")
+        raise UsageError(f"{purpose} is empty at {arguments['password_from']}")
     return found
 
 
 def _nobody_to_ask(purpose: str) -> str:
-    raise UsageError(f"{purpose} cannot be asked for while a plan is carried out", PLACES)
+    raise UsageError(f"cannot prompt for {purpose} while a plan is running", PLACES)
 
 
 ACTIONS: Final = {"set": set_password, "delete": delete}

@@ -61,7 +61,10 @@ class _Placer:
         if replicas == partition.replicas:
             return
         if partition.pinned:
-            raise Declined(f"topic {partition.place[0]} is pinned, and the goal needs it to move", "do not pin it")
+            raise Declined(
+                f"topic {partition.place[0]} is pinned, but the goal requires moving its replicas",
+                "remove the topic from --pin",
+            )
         self._assign(index, replicas)
 
     def _without_one(self, index: int, replicas: Replicas) -> Replicas:
@@ -73,7 +76,9 @@ class _Placer:
 
         candidates = [broker for broker in reversed(replicas) if broker not in self._goal.excluded]
         if not candidates:
-            raise Declined(f"topic {partition.place[0]} cannot lose a replica without a change of an excluded broker")
+            raise Declined(
+                f"cannot remove a replica of topic {partition.place[0]}: all its replicas are on excluded brokers"
+            )
         dropped = max(candidates, key=dispensable)
         return tuple(broker for broker in replicas if broker != dropped)
 
@@ -107,8 +112,8 @@ class _Placer:
                 full.append(broker)
         if not full:
             raise Declined(
-                f"{counted(len(layout.brokers), 'other broker')} cannot hold what needs more: "
-                f"{partition.place[0]} ({partition.factor or len(replicas)} replicas)",
+                f"too few brokers for topic {partition.place[0]} ({partition.factor or len(replicas)} replicas): only "
+                f"{counted(len(layout.brokers), 'other broker')} available",
                 "add a broker first, or lower the replication factor: `logctl topic alter NAME --replication-factor N`",
             )
         return max(full, key=layout.room.__getitem__)

@@ -97,6 +97,4 @@ def is_small_rate(bytes_per_s: float | None) -> bool:
 
 
 def small_rate_warning(name: str, bytes_per_s: float, what: str) -> str:
-    return (
-        f"{name} of {bytes_per_s:g} bytes a second stops {what} rather than slowing it; was a unit forgotten (10MiB)?"
-    )
+    return f"{name} of {bytes_per_s:g} bytes per second practically stops {what}; is a unit missing, as in 10MiB?"

@@ -72,7 +72,7 @@ class ChangeSettings(NamedTuple):
             raise UsageError("no setting was named")
         for name, edit in self.changes.items():
             if isinstance(edit, Append | Subtract) and not edit.entries:
-                raise UsageError(f"{name}: no entry was named")
+                raise UsageError(f"{name}: no list entry was named")
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -132,7 +132,7 @@ class _Part:
         if config.type not in ("list", "unknown"):
             raise OperationFailed(
                 f"{name} is not a list: nothing can be appended to it or subtracted from it",
-                "use `logctl config set`",
+                "run `logctl config set` to replace the value",
             )
         held = config.value if config.is_set else config.default
         return None if held is None else entries_of(held)
@@ -181,12 +181,12 @@ class _Part:
         given = [f"{name}={self._concealed(name, edit)}" for name, edit in self._plain() if edit is not None]
         dropped = [name for name, edit in self._plain() if edit is None]
         parts = [f"set {', '.join(given)}"] if given else []
-        parts += [f"put {', '.join(dropped)} back to the default"] if dropped else []
+        parts += [f"reset {', '.join(dropped)} to the default"] if dropped else []
         for name, edit in self.needed.items():
             if isinstance(edit, Append):
                 parts.append(f"append {', '.join(edit.entries)} to {name}")
             elif isinstance(edit, Subtract):
-                parts.append(f"take {', '.join(edit.entries)} out of {name}")
+                parts.append(f"remove {', '.join(edit.entries)} from {name}")
         return f"{' and '.join(parts)} on {self.entity}"
 
     def _plain(self) -> list[tuple[str, str | Secret | None]]:
@@ -204,10 +204,10 @@ class _Part:
         if edit is None:
             return f"{name} is not set on {self.entity}"
         if isinstance(edit, Append):
-            return f"{', '.join(edit.entries)} is in {name} on {self.entity} already"
+            return f"{', '.join(edit.entries)} is already in {name} on {self.entity}"
         if isinstance(edit, Subtract):
             return f"{', '.join(edit.entries)} is not in {name} on {self.entity}"
-        return f"{name} is {self._concealed(name, edit)} on {self.entity} already"
+        return f"{name} is already {self._concealed(name, edit)} on {self.entity}"
 
     def warnings(self) -> list[str]:
         return [*self._doubts(), *self.losses, *_small_rates(self._texts)]
@@ -224,7 +224,7 @@ class _Part:
         """Raises OperationFailed for a setting that is to be taken away, or entries of it, and that does not exist."""
         for name, edit in self.edits.items():
             if (edit is None or isinstance(edit, Subtract)) and not self._is_listed(name):
-                hint = self._near(name) or "`logctl config list --all` shows those there are"
+                hint = self._near(name) or "run `logctl config list --all` to list the settings"
                 raise OperationFailed(f"{self.entity} {self.entity.has} no setting {name}", hint)
 
     def _without_prefix(self, name: str) -> str:
@@ -334,7 +334,7 @@ def _undo(parts: list[_Part]) -> Undo | None:
         for part, before in zip(parts, restored, strict=True)
     ]
     risk = max(part.risk_of_undoing for part in parts)
-    return Undo("config.change", f"put back {'; '.join(sentences)}", _gathered(each), risk)
+    return Undo("config.change", f"restore {'; '.join(sentences)}", _gathered(each), risk)
 
 
 def _back(name: str, value: str | None) -> str:
@@ -370,7 +370,7 @@ def change_settings(
 def _in_doubt(error: LogctlError) -> LogctlError:
     """Why a broker could not be asked. Raises DeadlineExceeded when it may have acted all the same."""
     if isinstance(error, Lost | DeadlineExceeded):
-        raise DeadlineExceeded(f"{error.message}; whether it was carried out is unknown", error.hint)
+        raise DeadlineExceeded(f"{error.message}; whether the change was applied is unknown", error.hint)
     return error
 
 
@@ -400,7 +400,10 @@ def _altered(name: str, value: Any) -> tuple[int, str | None]:
     if isinstance(value, Secret):
         return _SET, value.reveal()
     if value == HIDDEN:
-        raise UsageError(f"the plan does not hold the value of {name}: secrets are never written", "repeat the command")
+        raise UsageError(
+            f"the plan does not contain the value of {name}: plans never store secrets",
+            "run the original command again with the secret",
+        )
     return _SET, value
 
 

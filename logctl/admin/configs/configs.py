@@ -70,11 +70,13 @@ class Entity(NamedTuple):
     def check(self) -> None:
         """Raises UsageError when there can be no such thing."""
         if self.kind not in _TYPES:
-            raise UsageError(f"there are no settings of a {self.kind}")
+            raise UsageError(f"resources of type {self.kind} have no settings")
         if not self.name:
-            raise UsageError(f"which {self.kind}? It needs a name")
+            raise UsageError(f"the {self.kind} name is empty")
         if self.kind in ("broker", "broker-logger") and not self.name.isdecimal():
-            raise UsageError(f"a broker is named by its id, not by {self.name!r}", "all of them: --broker-defaults")
+            raise UsageError(
+                f"{self.name!r} is not a numeric broker id", "give a broker id, or --broker-defaults for all brokers"
+            )
 
 
 ALL_BROKERS: Final = Entity("all", "brokers")
@@ -168,7 +170,7 @@ def _refusal(entity: Entity, result: Any) -> LogctlError | None:
     if result.error_code == errors.NONE:
         return None
     if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
-        return OperationFailed(f"{entity} does not exist", "`logctl topic list` shows those that do")
+        return OperationFailed(f"{entity} does not exist", "run `logctl topic list` to list the topics")
     return refusal(f"settings of {entity}", result.error_code, result.error_message)
 
 
@@ -209,7 +211,9 @@ def _ask_brokers(
     known = {owner: request(entities) for owner, entities in owners.items() if owner in cluster.brokers}
     gathered = cluster.scatter(known, deadline)
     for owner, entities in owners.items():
-        stranger = Unreachable(f"broker {owner} is not among the brokers the cluster lists", "see `logctl node list`")
+        stranger = Unreachable(
+            f"broker {owner} is not running or does not exist", "run `logctl node list` to list the brokers"
+        )
         for entity in entities:
             if owner in gathered.answers:
                 answers[entity] = gathered.answers[owner]
@@ -259,8 +263,8 @@ def _configured(cluster: Cluster, kind: str, deadline: Deadline) -> list[str]:
 
     need(cluster, "ListConfigResources", deadline)
     if kind != "client-metrics" and newest(cluster, "ListConfigResources", deadline) < _ALL_KINDS_SINCE:
-        raise NotOffered(f"this cluster does not list what has settings of kind {kind}; Apache Kafka does since 4.1")
+        raise NotOffered(f"this cluster cannot list {kind} config resources; that needs Apache Kafka 4.1 or later")
     response = cluster.ask(ListConfigResourcesRequest(resource_types=[_TYPES[kind]]), deadline)
     if response.error_code:
-        raise refusal("what has settings", response.error_code)
+        raise refusal("cannot list config resources", response.error_code)
     return [one.resource_name for one in response.config_resources]

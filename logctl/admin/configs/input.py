@@ -73,7 +73,7 @@ def _referred(name: str, value: str, ask: Ask) -> Secret:
     if not is_reference(value):
         raise UsageError(
             f"{name}: a secret on the command line can be read by others",
-            f"give its value as {WAYS}, or in a file of your own with --add-config-file",
+            f"give the secret as {WAYS}, or in a private file with --add-config-file",
         )
     return resolve(value, name, ask)
 

@@ -14,23 +14,23 @@ if TYPE_CHECKING:
 
 class LayerItem(TypedDict):
     name: str
-    value: Annotated[str | None, "null for a secret"]
+    value: Annotated[str | None, "the setting's value from this source; null for a secret"]
     source: str
 
 
 class SettingItem(TypedDict):
     name: str
-    entity_kind: Annotated[str, "topic, broker, all (brokers), group, client-metrics or broker-logger"]
+    entity_kind: Annotated[str, "entity type: topic, broker, all (brokers), group, client-metrics or broker-logger"]
     entity_name: str
-    value: Annotated[str | None, "what holds; null for a secret"]
-    source: Annotated[str, "where that value comes from"]
-    default: Annotated[str | None, "the value without a setting; null for a secret, or where it is not reported"]
-    set_here: Annotated[bool, "set on the entity itself"]
+    value: Annotated[str | None, "the setting's effective value; null for a secret"]
+    source: Annotated[str, "where the setting's effective value comes from"]
+    default: Annotated[str | None, "the value that applies if the setting is unset; null: secret or not reported"]
+    set_here: Annotated[bool, "whether the setting is set on the entity itself, not inherited"]
     read_only: bool
-    sensitive: Annotated[bool, "its value is never shown"]
+    sensitive: Annotated[bool, "whether the setting is a secret, whose value is never shown"]
     type: str
     documentation: str | None
-    layers: Annotated[list[LayerItem], "where the setting is set, the strongest first"]
+    layers: Annotated[list[LayerItem], "the sources that define the setting, highest precedence first"]
 
 
 def _layer(one: LayerItem) -> str:
@@ -76,8 +76,8 @@ def setting_item(entity: Entity, config: Config) -> SettingItem:
 
 
 class Side(TypedDict):
-    value: Annotated[str | None, "null for a secret, and where the setting is not known"]
-    source: Annotated[str | None, "where it comes from; null where the setting is not known"]
+    value: Annotated[str | None, "the setting's value; null for a secret or an unknown setting"]
+    source: Annotated[str | None, "where the setting's value comes from; null for an unknown setting"]
     known: bool
 
 
@@ -90,8 +90,8 @@ class DifferenceItem(TypedDict):
 
 class OfComparison(TypedDict):
     cluster_id: str | None
-    left: Annotated[str, "'topic orders'"]
-    right: Annotated[str, "'topic payments', or 'topic orders of HOST:PORT'"]
+    left: Annotated[str, "the first entity compared, such as 'topic orders'"]
+    right: Annotated[str, "the second entity compared, such as 'topic payments' or 'topic orders of HOST:PORT'"]
 
 
 DIFFERENCES = Listing(

@@ -98,9 +98,15 @@ def losses(entity: Entity, before: Retention | None, after: Retention | None) ->
     found = []
     if after.deletes:
         lowered = [name for name in _LIMITS if after.limits[name] < before.limits[name]]
-        found = [f"a lower {prefix}{name} deletes records of {entity} that lie beyond it, for good" for name in lowered]
+        found = [
+            f"a lower {prefix}{name} permanently deletes records of {entity} beyond the new limit" for name in lowered
+        ]
         if not found and "delete" not in before.policy:
-            found = [f"{prefix}{_POLICY} with delete removes records of {entity} beyond its retention, for good"]
+            found = [
+                f"{prefix}{_POLICY} with delete permanently removes records of {entity} beyond the retention limits"
+            ]
     if "compact" in after.policy - before.policy:
-        found.append(f"compaction keeps only the latest record of each key of {entity}; earlier ones go for good")
+        found.append(
+            f"compaction keeps only the latest record of each key of {entity}, and permanently deletes the rest"
+        )
     return found

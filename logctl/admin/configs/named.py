@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 _WAYS: Final = (
-    "with --topic NAME, --broker ID, --broker-defaults, --group NAME, --client-metrics NAME or --broker-logger ID"
+    "use --topic NAME, --broker ID, --broker-defaults, --group NAME, --client-metrics NAME or --broker-logger ID"
 )
 
 
@@ -44,7 +44,7 @@ class Named(NamedTuple):
     def check_change(self) -> None:
         """What is changed is named literally. Raises UsageError."""
         if self.every is not None:
-            raise UsageError(f"every {self.every} would be changed", "name those that are meant, with --entity-name")
+            raise UsageError(f"every {self.every} would be changed", "name the entities to change with --entity-name")
         refuse_patterns([entity.name for entity in self.entities if entity.kind == "topic"], "--topics-matching")
 
     def to_change(self, session: Session) -> list[Entity]:
@@ -61,7 +61,7 @@ def _matching(session: Session, pattern: str) -> list[Entity]:
     known = existing(session.cluster, "topic", session.deadline)
     chosen = [entity for entity in known if fnmatch.fnmatchcase(entity.name, pattern)]
     if not chosen:
-        raise OperationFailed(f"no topic matches {pattern}", "`logctl topic list` shows those there are")
+        raise OperationFailed(f"no topic matches {pattern}", "run `logctl topic list` to list the topics")
     return chosen
 
 
@@ -71,10 +71,10 @@ def named_by(names: Mapping[str, Sequence[str]], patterns: Sequence[str] = (), b
     entities = [Entity(kind, name) for kind, named in names.items() for name in named]
     entities += [ALL_BROKERS] if broker_defaults else []
     if not (entities or patterns):
-        raise UsageError("say whose settings are meant", _WAYS)
+        raise UsageError("no topic, broker or other entity was named", _WAYS)
     kinds = {entity.kind.replace("all", "broker") for entity in entities} | ({"topic"} if patterns else set())
     if len(kinds) > 1:
-        raise UsageError("the settings of one kind of thing at a time", _WAYS)
+        raise UsageError("entities of different types cannot be combined in one command", _WAYS)
     for entity in entities:
         entity.check()
     return Named(tuple(dict.fromkeys(entities)), patterns=tuple(patterns))
@@ -91,7 +91,7 @@ class ChangeNamed(NamedTuple):
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
         if not (self.edits or self.file):
-            raise UsageError("no setting was named", "see --help of this command")
+            raise UsageError("no setting was named", "name at least one setting; add --help for an example")
         self.named.check_change()
 
     def resolve(self, session: Session) -> ChangeSettings:

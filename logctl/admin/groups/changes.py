@@ -118,7 +118,9 @@ def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
 def _lost_or(failure: LogctlError | None) -> LogctlError | None:
     """A request without a response may have been carried out; the verification finds out."""
     if isinstance(failure, Unreachable | DeadlineExceeded):
-        raise DeadlineExceeded(f"{failure.message}; whether it was carried out is unknown", failure.hint) from failure
+        raise DeadlineExceeded(
+            f"{failure.message}; whether the change was applied is unknown", failure.hint
+        ) from failure
     return failure
 
 
@@ -133,7 +135,7 @@ def _ask(coordinators: Coordinators, group: str, request: Any, deadline: Deadlin
     if code == errors.GROUP_SUBSCRIBED_TO_TOPIC:
         return OperationFailed(f"group {group} is subscribed to the topic: stop its members first")
     if code:
-        return refusal(f"positions of group {group}", code)
+        return refusal(f"committed offsets of group {group}", code)
     return _lost_or(answers.failures.get(group))
 
 

@@ -27,7 +27,7 @@ class ChosenGroups(NamedTuple):
         if self.every and (self.names or self.patterns):
             raise UsageError("--all-groups cannot be combined with names or --matching")
         if not (self.every or self.names or self.patterns):
-            raise UsageError("no group was named", "name one, or give --matching PATTERN or --all-groups")
+            raise UsageError("no group was named", "name a group, or give --matching PATTERN or --all-groups")
 
     def find(self, session: Session, *, if_exists: bool = False) -> tuple[str, ...]:
         """The names of the groups. Raises OperationFailed when a pattern matches none, and for a name that does not
@@ -40,12 +40,12 @@ class ChosenGroups(NamedTuple):
         existing = [group.name for group in found.groups]
         for name in self.names:
             if is_pattern(name) and name not in existing and not (if_exists and not _matching(existing, [name])):
-                hint = f"for every group that matches: --matching '{name}'"
+                hint = f"to select every matching group, use --matching '{name}'"
                 raise OperationFailed(f"group {name} does not exist", hint)
         matched = existing if self.every else _matching(existing, self.patterns)
         if not (self.names or matched):
             what = f"no group matches {' or '.join(self.patterns)}" if self.patterns else "there are no groups"
-            raise OperationFailed(what, "see `logctl group list`")
+            raise OperationFailed(what, "run `logctl group list` to list the groups")
         return tuple(dict.fromkeys([*self.names, *matched]))
 
 

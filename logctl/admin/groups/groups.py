@@ -211,7 +211,7 @@ def unknown_group(name: str, existing: Mapping[str, GroupOverview] | Iterable[st
     """The refusal for a group that does not exist, with names that look alike."""
     listed = existing.get(name) if isinstance(existing, Mapping) else None
     if listed is not None:
-        return OperationFailed(f"group {name} is of type {listed.kind}, which this cluster does not describe to logctl")
+        return OperationFailed(f"group {name} is of type {listed.kind}, which logctl cannot describe on this cluster")
     near = near_names(name, existing)
-    hint = f"did you mean {' or '.join(near)}?" if near else "see `logctl group list`"
+    hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl group list` to list the groups"
     return OperationFailed(f"group {name} does not exist", hint)

@@ -25,22 +25,22 @@ Word = Literal["ok", "warning", "rewinding", "stalled", "stopped"]
 class LaggingPartition(TypedDict):
     topic: str
     partition: int
-    committed: Annotated[int | None, "the next offset to read; null without a commit; where a share group begins"]
+    committed: Annotated[int | None, "the committed offset (for a share group, the start offset); null: no commit"]
     committed_leader_epoch: Annotated[int | None, "leader epoch of the last record read"]
-    metadata: Annotated[str | None, "the note that came with the commit"]
+    metadata: Annotated[str | None, "the metadata string stored with the committed offset"]
     start: Annotated[int | None, "the first offset the partition still holds"]
-    end: Annotated[int | None, "the last stable offset: as far as read_committed consumers read"]
-    log_end: Annotated[int | None, "the end of the log, records of open transactions included"]
-    lag: Annotated[int | None, "records unread; null without a commit or an end"]
-    uncommitted_lag: Annotated[int | None, "the same for a consumer that reads uncommitted records: up to log_end"]
-    waits_for: Annotated[str | None, "the open transaction that ends at `end` for readers of committed records"]
-    time_lag_ms: Annotated[int | None, "age of the oldest unread record; 0 when all is read; null when not looked for"]
-    commit_rate: Annotated[float | None, "records a second that the group reads, over the window"]
-    produce_rate: Annotated[float | None, "records a second that are added, over the window"]
-    catch_up_ms: Annotated[int | None, "until all is read, at these rates; null when it is not catching up"]
-    verdict: Annotated[Word | None, "null: unknown"]
+    end: Annotated[int | None, "the last stable offset, up to which read_committed consumers can read"]
+    log_end: Annotated[int | None, "the partition's end offset, including records of open transactions"]
+    lag: Annotated[int | None, "number of unread records; null if the committed offset or end offset is unknown"]
+    uncommitted_lag: Annotated[int | None, "the lag of a read_uncommitted consumer, measured to log_end"]
+    waits_for: Annotated[str | None, "the open transaction that holds back the last stable offset"]
+    time_lag_ms: Annotated[int | None, "age of the oldest unread record; 0: no lag; null: not measured"]
+    commit_rate: Annotated[float | None, "records per second that the group commits, over the sampling window"]
+    produce_rate: Annotated[float | None, "records per second that are produced, over the sampling window"]
+    catch_up_ms: Annotated[int | None, "estimated time until the lag is zero; null: the group is not catching up"]
+    verdict: Annotated[Word | None, "assessment of the group's progress on the partition; null: unknown"]
     reason: str
-    member: Annotated[str | None, "the member that reads it now"]
+    member: Annotated[str | None, "the group member that the partition is assigned to"]
     client_id: str | None
     host: str | None
 
@@ -49,18 +49,18 @@ class LaggingGroup(TypedDict):
     name: str
     type: str
     state: str
-    total_lag: Annotated[int | None, "the sum of what is known; null when nothing is"]
-    total_uncommitted_lag: Annotated[int | None, "the same for consumers that read uncommitted records"]
-    time_lag_ms: Annotated[int | None, "the largest of its partitions"]
+    total_lag: Annotated[int | None, "the sum of all known partition lags; null if no lag is known"]
+    total_uncommitted_lag: Annotated[int | None, "the total lag of read_uncommitted consumers"]
+    time_lag_ms: Annotated[int | None, "age of the oldest unread record in any of the group's partitions"]
     commit_rate: float | None
     produce_rate: float | None
     catch_up_ms: int | None
-    verdict: Annotated[Word | None, "that of its worst partition; null: unknown"]
+    verdict: Annotated[Word | None, "the worst lag verdict of the group's partitions; null: unknown"]
     reason: str
     member_count: int
     partition_count: int
-    unknown_count: Annotated[int, "partitions without a committed offset, or whose end is not known"]
-    partitions: Annotated[list[LaggingPartition], "empty with --summary"]
+    unknown_count: Annotated[int, "number of partitions whose committed offset or end offset is unknown"]
+    partitions: Annotated[list[LaggingPartition], "the lag of each partition; empty with --summary"]
 
 
 LAG = Listing(

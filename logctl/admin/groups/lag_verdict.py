@@ -78,9 +78,9 @@ class LagVerdict(NamedTuple):
     catch_up_s: float | None = None
 
 
-_NO_COMMIT: Final = LagVerdict(None, "nothing has been committed")
-_EMPTY: Final = LagVerdict("ok", "there is nothing to read")
-_NO_END: Final = LagVerdict(None, "the end of the partition is not known")
+_NO_COMMIT: Final = LagVerdict(None, "no offset has been committed")
+_EMPTY: Final = LagVerdict("ok", "there are no records to read")
+_NO_END: Final = LagVerdict(None, "the partition's end offset is unknown")
 
 
 def judge(window: Sequence[LagSample], known: LagFacts, patience_s: float = PATIENCE_S) -> LagVerdict:
@@ -145,25 +145,28 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
     last = points[-1]
     if known.start is not None and last.committed < known.start:
         gone = known.start - last.committed
-        return "warning", f"{_records(gone)} from {last.committed} on were deleted before they were read"
+        return "warning", f"{_records(gone)} from offset {last.committed} on were deleted before they were read"
     if known.log_end is not None and last.committed > known.log_end:
-        return "warning", f"the committed offset {last.committed} is beyond the end {known.log_end}: records were lost"
+        return (
+            "warning",
+            f"the committed offset {last.committed} is beyond the end offset {known.log_end}: records were lost",
+        )
     if lag == 0:
-        return "ok", "everything is read"
+        return "ok", "all records are read"
     highest = max(point.committed for point in points)
     if last.committed < highest and _went_back(points):
-        return "rewinding", f"the position went back from {highest} to {last.committed}"
+        return "rewinding", f"the committed offset went back from {highest} to {last.committed}"
     still_s = _still_s(points)
     moved = still_s < points[-1].at_s - points[0].at_s
     too_long = still_s >= _too_long_s(points, patience_s)
     if not known.read and (too_long or not moved):
-        return "stopped", f"no member reads it, and {_records(lag)} {'waits' if lag == 1 else 'wait'}"
+        return "stopped", f"no member is assigned, and {_records(lag)} {'is' if lag == 1 else 'are'} unread"
     if len(points) < 2:
-        return None, f"{_records(lag)} unread; whether the group keeps up takes more than one look"
+        return None, f"{_records(lag)} unread; a lag trend needs more than one sample"
     if too_long:
-        return "stalled", f"the position has not moved for {_seconds(still_s)}, and {_records(lag)} unread"
+        return "stalled", f"the committed offset has not moved for {_seconds(still_s)}, with {_records(lag)} unread"
     if not moved:
-        return None, f"{_records(lag)} unread; {_seconds(still_s)} without progress is too short to judge"
+        return None, f"{_records(lag)} unread; {_seconds(still_s)} without progress is too short to count as stalled"
     return _keeps_up(points, lag)
 
 
@@ -172,17 +175,17 @@ def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
     assert commit_rate is not None
     assert produce_rate is not None
     if lag <= produce_rate * 2 * _rhythm_s(points):
-        return "ok", "what is unread came since the last commits"
+        return "ok", "the unread records arrived since the last commits"
     empty = sum(point.lag == 0 for point in points)
     if empty * 2 >= len(points):
-        return "ok", "everything is read most of the time"
+        return "ok", "the lag is zero most of the time"
     middle = len(points) // 2
     earlier, later = (min(point.lag for point in half) for half in (points[:middle], points[middle:]))
     if later < earlier and commit_rate > produce_rate:
-        return "ok", f"the lag falls, from {earlier} to {later}"
+        return "ok", f"the lag fell from {earlier} to {later}"
     if len(points) < 3:
-        return None, f"{_records(lag)} unread; whether they get fewer takes more looks"
-    return "warning", f"the group reads, and {_records(lag)} unread do not get fewer"
+        return None, f"{_records(lag)} unread; a lag trend needs more samples"
+    return "warning", f"the group is consuming, but its lag of {_records(lag)} is not shrinking"
 
 
 def _went_back(points: _Whole) -> bool:
@@ -257,7 +260,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     alike = sum(verdict.word == worst for _, verdict in judged)
     reason = worst_verdict.reason if len(judged) == 1 else f"{name}: {worst_verdict.reason}"
     if worst == "ok":
-        reason = "everything is read" if not any(lags) else "it keeps up"
+        reason = "all records are read" if not any(lags) else "the group keeps up"
     elif alike > 1:
         reason += f" (and {alike - 1} more)"
     return LagVerdict(

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
 class ListedGroup(TypedDict):
     name: str
-    type: Annotated[str | None, "classic, consumer, share or streams; null: the cluster is too old to report it"]
-    state: Annotated[str | None, "null: the cluster is too old to report it"]
+    type: Annotated[str | None, "the group's type: classic, consumer, share or streams; null: not reported"]
+    state: Annotated[str | None, "the group's state, such as Stable or Empty; null: not reported"]
     protocol_type: str
-    coordinator: Annotated[int, "broker id"]
+    coordinator: Annotated[int, "broker id of the group coordinator"]
 
 
 class Coordinator(TypedDict):
@@ -34,10 +34,12 @@ class DescribedMember(TypedDict):
     type: str
     client_id: str
     host: str
-    epoch: Annotated[int | None, "null in classic groups"]
-    assignment: Annotated[dict[str, list[int]] | None, "topic -> partitions that it reads; null: not reported"]
-    target: Annotated[dict[str, list[int]] | None, "topic -> partitions that it is to read; null: not reported"]
-    subscribed: Annotated[list[str], "topics, and /expressions/; empty in classic groups"]
+    epoch: Annotated[int | None, "the member epoch; null in classic groups"]
+    assignment: Annotated[dict[str, list[int]] | None, "the member's assigned partitions by topic; null: not reported"]
+    target: Annotated[dict[str, list[int]] | None, "the member's target assignment by topic; null: not reported"]
+    subscribed: Annotated[
+        list[str], "the member's subscribed topics and /regular expressions/; empty in classic groups"
+    ]
 
 
 class DescribedGroup(TypedDict):
@@ -48,12 +50,12 @@ class DescribedGroup(TypedDict):
     assignor: str | None
     coordinator: Coordinator
     epoch: Annotated[int | None, "group epoch; null in classic groups"]
-    assignment_epoch: Annotated[int | None, "the epoch that the current target was made for"]
+    assignment_epoch: Annotated[int | None, "the group epoch that the target assignment was computed for"]
     members: list[DescribedMember]
 
 
 class MemberOfGroup(DescribedMember):
-    name: Annotated[str, "the member's id, again"]
+    name: Annotated[str, "the member's id, the same as the field `member`"]
     group: str
 
 

@@ -76,7 +76,7 @@ class RemoveMembers(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if self.named is not None and not self.named:
-            raise UsageError("no member was named", "name them as `logctl group members` shows them, or give --all")
+            raise UsageError("no member was named", "name members as `logctl group members` lists them, or give --all")
 
     def resolve(self, session: Session) -> RemoveMembers:
         """The same, with the group's members. Raises OperationFailed when the group does not exist."""
@@ -95,7 +95,8 @@ class RemoveMembers(NamedTuple):
         missing = [name for name in self.named or () if not any(_is_called(one, name) for one in self.present)]
         if missing:
             raise OperationFailed(
-                f"group {self.group} has no member {', '.join(missing)}", f"see `logctl group members {self.group}`"
+                f"group {self.group} has no member {', '.join(missing)}",
+                f"run `logctl group members {self.group}` to list the members",
             )
         changes, steps = [], []
         for member in self._chosen():
@@ -110,7 +111,7 @@ class RemoveMembers(NamedTuple):
             changes.append(Change(resource, state, None))
             steps.append(Step("member.remove", sentence, arguments, Risk.DISRUPTIVE, (resource,)))
         notes = () if steps else (f"group {self.group} has no members",)
-        warnings = ("a consumer that still runs joins again",) if steps else ()
+        warnings = ("a removed consumer that is still running will rejoin the group",) if steps else ()
         return Plan(title, tuple(changes), tuple(steps), notes, warnings, snapshot.cluster_id, self.wants())
 
     def _chosen(self) -> list[Member]:
@@ -140,7 +141,9 @@ def remove(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     answers = Coordinators(cluster).ask([group], lambda names: request, read, deadline, final=gone_already)
     failure = answers.failures.get(group)
     if isinstance(failure, Unreachable | DeadlineExceeded):
-        raise DeadlineExceeded(f"{failure.message}; whether it was carried out is unknown", failure.hint) from failure
+        raise DeadlineExceeded(
+            f"{failure.message}; whether the change was applied is unknown", failure.hint
+        ) from failure
     return {member_resource(member, group): failure}
 
 
@@ -184,6 +187,7 @@ def wait_until_empty(session: Session, groups: Iterable[str]) -> None:
                 if deadline.expired:
                     raise OperationFailed(
                         f"group {group} still has members after {deadline.timeout_s:g} s: {present[0].sentence}",
-                        f"stop its consumers, or remove those that died: `logctl group remove-members {group} --all`",
+                        "stop the group's consumers, or remove dead members with "
+                        f"`logctl group remove-members {group} --all`",
                     )
     session.deadline.renew()

@@ -48,7 +48,7 @@ def live_group(name: str, state: Mapping[str, Any]) -> OperationFailed:
     suffix = f": {shown}" if shown else ""
     return OperationFailed(
         f"group {name} is {state['state']}, and must be empty{suffix}",
-        f"stop its members first, or remove those that died: `logctl group remove-members {name} --all`",
+        f"stop the group's consumers, or remove dead members with `logctl group remove-members {name} --all`",
     )
 
 
@@ -122,7 +122,7 @@ class CloneOffsets(NamedTuple):
         """Raises UsageError."""
         refuse_patterns(self.topics, "--topics-matching")
         if self.source == self.target:
-            raise UsageError("the group to copy from and the one to copy to are the same")
+            raise UsageError("the source group and the target group are the same")
 
     def resolve(self, session: Session) -> CloneOffsets:
         """The same, with the names that can be suggested."""
@@ -139,20 +139,26 @@ class CloneOffsets(NamedTuple):
         if target is not None and is_live(target):
             raise live_group(self.target, target)
         if SHARE in (source["type"], target["type"] if target is not None else ""):
-            raise OperationFailed("the offsets of share groups cannot be copied", "use `logctl group reset`")
+            raise OperationFailed(
+                "the offsets of share groups cannot be copied",
+                "run `logctl group reset` to set a share group's offsets",
+            )
         held = {at: offset for at, offset in positions(source).items() if self._includes(at[0])}
         if not held:
-            raise OperationFailed(f"group {self.source} has no committed offsets to copy", "see `logctl group lag`")
+            raise OperationFailed(
+                f"group {self.source} has no committed offsets to copy",
+                "run `logctl group lag` to list committed offsets",
+            )
         current = positions(target)
         new = {at: offset for at, offset in held.items() if current.get(at) != offset}
         if not new:
-            note = f"group {self.target} has the committed offsets of {self.source} already"
+            note = f"group {self.target} already has the committed offsets of {self.source}"
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
         sentence = f"set group {self.target} to the offsets of group {self.source}: {moves_text(current, new)}"
         change, step = moving(self.target, target, new, sentence)
         warnings: tuple[str, ...] = ()
         if is_live(source):
-            warnings = (f"group {self.source} is {source['state']}: it goes on reading from these offsets",)
+            warnings = (f"group {self.source} is {source['state']}: its offsets may advance after the copy",)
         wants = Wants(looks=(group_resource(self.target),))
         return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 
@@ -194,7 +200,7 @@ class DeleteOffsets(NamedTuple):
             reader = state["reads"][key(read[0])]
             raise OperationFailed(
                 f"group {self.group} reads {key(read[0])} ({reader}): its committed offsets there cannot be deleted",
-                "stop its members first, then repeat this",
+                "stop the group's consumers, then repeat the command",
             )
         notes = tuple(self._absent(current))
         if not gone:
@@ -237,7 +243,9 @@ class DeleteOffsets(NamedTuple):
     def _check_whole_topics(self, current: Mapping[Place, int], gone: Sequence[Place]) -> None:
         for topic in {at[0] for at in gone}:
             if any(at[0] == topic and at not in gone for at in current):
-                raise OperationFailed(f"offsets of a share group go by topic: name {topic} without partitions")
+                raise OperationFailed(
+                    f"a share group's offsets can only be deleted for a whole topic: name {topic} without partitions"
+                )
 
 
 # -- deleting ----------------------------------------------------------------------------------------------------------
@@ -285,6 +293,6 @@ def _deletion(name: str, state: Mapping[str, Any]) -> Step:
     if held and state["type"] != SHARE:
         arguments = _arguments(name, state["type"], held)
         undo = Undo("group.set_offsets", f"create group {name} again with its offsets", arguments, Risk.SAFE)
-    what = f"its {len(held)} positions" if len(held) != 1 else "its position"
+    what = f"its {len(held)} committed offsets" if len(held) != 1 else "its committed offset"
     sentence = f"delete {state['type']} group {name} and {what}"
     return Step("group.delete", sentence, {"group": name}, Risk.DESTRUCTIVE, (group_resource(name),), undo)

@@ -108,7 +108,7 @@ class GroupReader:
             self._beat(deadline)
             code, result = self._ask(self._commit_request(new), deadline)
         if code:
-            raise refusal(f"committing to group {self._group}", code, result)
+            raise refusal(f"cannot commit offsets of group {self._group}", code, result)
         self._committed.update(new)
 
     def _commit_request(self, offsets: Mapping[Place, int]) -> Any:
@@ -165,8 +165,8 @@ class GroupReader:
         if not self._owned:
             self._leave()
             raise OperationFailed(
-                f"group {self._group} has no partition to spare for another member",
-                f"see `logctl group members {self._group}`, or wait for one with --follow",
+                f"group {self._group} assigned no partition to this consumer",
+                f"run `logctl group members {self._group}` to see the assignments, or add --follow to wait",
             )
 
     def _beat(self, deadline: Deadline) -> None:
@@ -184,7 +184,9 @@ class GroupReader:
         )
         code, answer = self._ask(request, deadline)
         if code in _LOST_ITS_PLACE and not joins:
-            self._consumer.note(f"group {self._group} gave its partitions away: what was not committed is read again")
+            self._consumer.note(
+                f"group {self._group} revoked this consumer's partitions: records since the last commit are read again"
+            )
             self._drop(self._owned)
             self._join(deadline)
             return

@@ -65,7 +65,7 @@ def parse_iso_duration_ms(text: str) -> int:
     """'P1DT2H', 'PT30M', 'PT1.5S' in milliseconds. Raises UsageError."""
     found = _DURATION.fullmatch(text.strip())
     if found is None or not any(found.group(number) for number in range(2, 6)):
-        raise UsageError(f"{text!r} is not a duration of ISO 8601", "write P1D, PT2H, PT30M or P1DT2H30M")
+        raise UsageError(f"{text!r} is not an ISO 8601 duration", "write P1D, PT2H, PT30M or P1DT2H30M")
     days, hours, minutes, seconds = (float(part or 0) for part in found.groups()[1:])
     span_ms = round((((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000)
     return -span_ms if found[1] else span_ms
@@ -114,7 +114,7 @@ class ResetGroups(NamedTuple):
                 refused = live_group(name, state)
                 if not self.skip_live:
                     raise refused
-                warnings.append(f"{refused.message}; left as it is")
+                warnings.append(f"{refused.message}; the group is skipped")
                 continue
             wanted, doubts = self.wanted(name, state)
             warnings += doubts
@@ -123,12 +123,12 @@ class ResetGroups(NamedTuple):
             anew = state is not None and state["type"] == SHARE and self.target.to is not ResetTo.CURRENT
             new = {at: offset for at, offset in wanted.items() if anew or current.get(at) != offset}
             if not new:
-                notes.append(f"group {name} is at these offsets already")
+                notes.append(f"group {name} is already at the requested offsets")
                 continue
             if state is None:
                 hint = unknown_group(name, self.existing).hint if near_names(name, self.existing) else ""
-                warnings.append(f"group {name} does not exist: this makes it" + (f"; {hint}" if hint else ""))
-            change, step = moving(name, state, new, f"move group {name}: {moves_text(current, new)}")
+                warnings.append(f"group {name} does not exist and will be created" + (f"; {hint}" if hint else ""))
+            change, step = moving(name, state, new, f"reset the offsets of group {name}: {moves_text(current, new)}")
             changes.append(change)
             steps.append(step)
         wants = Wants(looks=tuple(change.resource for change in changes))
@@ -143,7 +143,7 @@ class ResetGroups(NamedTuple):
         doubts: list[str] = []
         for at in self._places(name, state, current):
             if at not in self.held:
-                doubts.append(f"{key(at)} does not exist any more: the position of group {name} in it stays")
+                doubts.append(f"{key(at)} no longer exists: the committed offset of group {name} is not changed")
                 continue
             asked = self._asked(name, at, current)
             offsets[at] = self._within(at, asked, doubts)
@@ -182,10 +182,10 @@ class ResetGroups(NamedTuple):
     def _within(self, at: Place, offset: int, doubts: list[str]) -> int:
         held = self.held[at]
         if offset < held.first:
-            doubts.append(f"{key(at)} begins at {held.first}: {offset} becomes {held.first}")
+            doubts.append(f"{key(at)} begins at offset {held.first}: using {held.first} instead of {offset}")
             return held.first
         if offset > held.end:
-            doubts.append(f"{key(at)} ends at {held.end}: {offset} becomes {held.end}")
+            doubts.append(f"{key(at)} ends at offset {held.end}: using {held.end} instead of {offset}")
             return held.end
         return offset
 
@@ -212,7 +212,7 @@ def prepare(
         there = _existing(cluster, asked, deadline)
         for at in asked:
             if at not in there:
-                raise OperationFailed(f"{key(at)}, which the file names, does not exist")
+                raise OperationFailed(f"partition {key(at)} in the offsets file does not exist")
         places = tuple(asked)
     elif scope.topics is not None:
         places = there = tuple(_partitions(cluster, scope.topics, deadline))

@@ -51,7 +51,7 @@ def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, d
         if len(row) == 3 and len(wanted) == 1:
             row = [wanted[0], *row]
         elif len(row) == 3:
-            raise UsageError(f"{where}: with several groups a row is group,topic,partition,offset")
+            raise UsageError(f"{where}: with several groups, each row must be group,topic,partition,offset")
         elif len(row) != 4:
             raise UsageError(f"{where}: topic,partition,offset was expected, not {len(row)} fields")
         group, topic, partition, offset = row
@@ -100,13 +100,15 @@ def _columns(titles: list[str], where: str) -> list[int]:
     """Where the cells of a row stand under the titles. `group lag -o csv` calls the offset `committed`."""
     offset = "offset" if "offset" in titles else "committed"
     if offset not in titles:
-        raise UsageError(f"{where}: there is no column `offset`", f"there are {', '.join(titles)}")
+        raise UsageError(f"{where}: there is no column `offset`", f"the file's columns: {', '.join(titles)}")
     return [titles.index(name) for name in ("group", "topic", "partition", offset) if name in titles]
 
 
 def _number(text: str, what: str, largest: int) -> int:
     text = text.removesuffix(".0")  # as programs write that take every number for a fraction
     if not (text.isascii() and text.isdigit() and len(text) <= 19 and int(text) <= largest):
-        hint = "a spreadsheet shortens long numbers so: format the column as text there" if "E+" in text else ""
+        hint = (
+            "a spreadsheet has rounded the number: format the column as text and export again" if "E+" in text else ""
+        )
         raise UsageError(f"{what} {text!r} is not a number from 0 to {largest}", hint)
     return int(text)

@@ -64,7 +64,7 @@ def _read(path: str, names: tuple[str, ...]) -> dict[str, dict[Place, int]]:
     source = source_name(path)
     filed = read_positions(read_text(path, "--from-file"), source, names)
     if not filed:
-        raise UsageError(f"{source} has no offset of {', '.join(names)}")
+        raise UsageError(f"{source} has no offsets for group {', '.join(names)}")
     return filed
 
 
@@ -73,9 +73,9 @@ def one_target(targets: Sequence[ResetTarget | None]) -> ResetTarget:
     given = [target for target in targets if target is not None]
     if len(given) != 1:
         raise UsageError(
-            "say where to: " + (f"{len(given)} places were named" if given else "nothing was named"),
-            "one of --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime, --by-duration "
-            "and --from-file",
+            "exactly one reset target is required: " + (f"{len(given)} were given" if given else "none was given"),
+            "give one of --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime, "
+            "--by-duration or --from-file",
         )
     return given[0]
 
@@ -97,7 +97,7 @@ def topics_of(
     if topics and all_topics:
         raise UsageError("--topic and --all-topics exclude each other")
     if not (topics or all_topics or from_file):
-        raise UsageError("say in which topics", "--topic TOPIC (may be repeated), or --all-topics")
+        raise UsageError("no topic was named", "give --topic TOPIC (may be repeated), or --all-topics")
     return None if all_topics or from_file else parse_scope(topics)
 
 

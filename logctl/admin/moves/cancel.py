@@ -53,7 +53,7 @@ class CancelMoves(NamedTuple):
         cancelled = Plan("", changes, (_step(chosen),) if chosen else (), warnings=warnings)
         title = f"cancel {counted(len(chosen), 'reassignment')}"
         plan = joined_plans(title, (cancelled, self._restoration(snapshot, chosen)), snapshot.cluster_id)
-        return plan if plan.steps else plan._replace(notes=("none of them is being moved",))
+        return plan if plan.steps else plan._replace(notes=("no selected partition is being reassigned",))
 
     def _restoration(self, snapshot: Snapshot, chosen: list[HeldPartition]) -> Plan:
         left_over = [one for one in claims_in(snapshot) if one.is_left_over]
@@ -76,7 +76,7 @@ def _step(chosen: list[HeldPartition]) -> Step:
     again = arguments_of(TargetReplicas(one.place, one.target) for one in chosen)
     return Step(
         "move.cancel",
-        f"cancel the reassignment of {named}: the replicas of before stay",
+        f"cancel the reassignment of {named} and keep the original replicas",
         {"partitions": [list(one.place) for one in chosen]},
         Risk.DISRUPTIVE,
         tuple(map(_move, chosen)),

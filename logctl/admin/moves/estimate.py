@@ -88,9 +88,9 @@ class CopyHistory:
         if old is None or _remainder(self._looks[-1]) < _remainder(old):
             return ""
         if not _remainder(self._looks[-1]):
-            return "all is copied, but the new replicas do not join the in-sync set"
+            return "all records are copied, but the new replicas have not joined the ISR"
         if self._looks[-1].copied_bytes <= old.copied_bytes:
-            return f"nothing was copied for {STUCK_AFTER_S:g} s"
+            return f"no data was copied for {STUCK_AFTER_S:g} s"
         return "records are written faster than they are copied"
 
 

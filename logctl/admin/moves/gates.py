@@ -26,7 +26,7 @@ def pass_gates(closed: Sequence[ClosedGate], allowed: Collection[str]) -> tuple[
     if refusing:
         flags = " ".join(dict.fromkeys(f"--allow {one.gate}" for one in refusing))
         ways = ["raise --throttle" for one in refusing if one.gate == "slow-throttle"]
-        hint = "; ".join(ways if allowed == ONLY_WARNED else [*ways, f"to go ahead all the same, add {flags}"])
+        hint = "; ".join(ways if allowed == ONLY_WARNED else [*ways, f"to proceed anyway, add {flags}"])
         raise Declined("; ".join(one.sentence for one in refusing), hint)
     return tuple(one.sentence for one in closed)
 
@@ -48,7 +48,7 @@ def rack_gates(moves: Wave, racks: Mapping[int, str | None]) -> Iterator[ClosedG
 
     without = [str(broker) for broker, rack in sorted(racks.items()) if rack is None]
     if 0 < len(without) < len(racks):
-        yield ClosedGate("racks", f"some brokers have a rack, and these have none: {listed(without)}")
+        yield ClosedGate("racks", f"only some brokers have a rack; brokers without broker.rack: {listed(without)}")
     if fewer := [move for move in moves if spread(move.after) < min(spread(move.before), len(move.after))]:
         yield ClosedGate("racks", f"partitions would be in fewer racks than now: {_names(fewer)}")
 
@@ -72,8 +72,8 @@ def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedG
     if limits.bytes_per_s is not None and not limits.adapts and limits.bytes_per_s <= ingress:
         yield ClosedGate(
             "slow-throttle",
-            f"a throttle of {rate_text(limits.bytes_per_s)} never finishes: it must be above the {rate_text(ingress)} "
-            "that replicating new records of these partitions takes on one broker",
+            f"the reassignment never finishes with a throttle of {rate_text(limits.bytes_per_s)}: one broker needs "
+            f"{rate_text(ingress)} just to replicate new records of these partitions",
         )
 
 

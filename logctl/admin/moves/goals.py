@@ -48,22 +48,31 @@ class MoveGoal(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if not self.title:
-            raise UsageError("no goal was named", "for example --balance bytes, --drain 4 or --replace 4=5")
+            raise UsageError(
+                "no reassignment goal was named", "add a goal, for example --balance bytes, --drain 4 or --replace 4=5"
+            )
         if not 0 <= self.tolerance_percent <= 100:
-            raise UsageError("the tolerance is a percentage from 0 to 100", "--tolerance 5")
+            raise UsageError("--tolerance must be a percentage from 0 to 100", "write for example --tolerance 5")
         if twice := [broker for broker in self._brokers if self._brokers.count(broker) > 1]:
-            raise UsageError(f"broker {twice[0]} is named twice", "it is drained, replaced, a replacement or excluded")
+            raise UsageError(
+                f"broker {twice[0]} is named twice", "name each broker only once in --drain, --replace and --exclude"
+            )
         for name, factor in self.factors.items():
             check_name(name)
             if factor < 1:
-                raise UsageError(f"a topic cannot have {counted(factor, 'replica')}", "the factor is 1 or more")
+                raise UsageError(
+                    f"a topic cannot have {counted(factor, 'replica')}", "use a replication factor of 1 or more"
+                )
 
     def targets(self, snapshot: Snapshot) -> tuple[list[TargetReplicas], BalancedReplicas]:
         """With the partitions that are on their way to the goal already. Raises Declined, OperationFailed."""
         partitions, facts = every_partition(snapshot, snapshot.states.get(MOVES) or {}), facts_of(snapshot)
         self._refuse_unknown(snapshot, partitions)
         if self.by in ("bytes", "rate") and partitions and not facts.sizes:
-            raise OperationFailed("the cluster does not report the sizes of partitions", "balance replicas instead")
+            raise OperationFailed(
+                "the cluster does not report the sizes of partitions",
+                "balance by replica count instead: `logctl reassign execute --balance replicas`",
+            )
         leaving = {*self.drain, *self.replace}
         affected = [one for one in partitions if one.place[0] in self.factors or leaving & {*one.partition.replicas}]
         refuse_leaderless(affected)
@@ -98,13 +107,14 @@ class MoveGoal(NamedTuple):
         """A typing mistake in a pin or an exclusion would move what was to stay."""
         known = {*snapshot.brokers, *(broker for one in partitions for broker in one.partition.replicas)}
         if unknown := [broker for broker in self._brokers if broker not in known]:
-            hint = f"there are {', '.join(map(str, sorted(known)))}"
+            hint = f"known brokers: {', '.join(map(str, sorted(known)))}"
             raise OperationFailed(f"broker {unknown[0]} is not running and holds no replica", hint)
         named = [*self.factors, *(name for name in self.pinned if not {*"*?["} & {*name})]
         if missing := [name for name in named if name not in snapshot.topics]:
             raise unknown_topics(missing, tuple(snapshot.topics))
         if (factor := max(self.factors.values(), default=0)) > len(snapshot.brokers):
             raise Declined(
-                f"{counted(factor, 'replica')} need as many brokers, and {len(snapshot.brokers)} are running",
-                "start more brokers first; `logctl node list` shows them",
+                f"cannot place {counted(factor, 'replica')} per partition: the number of running brokers is "
+                f"{len(snapshot.brokers)}",
+                "start more brokers first; run `logctl node list` to list the brokers",
             )

@@ -48,7 +48,10 @@ def chosen_partitions(snapshot: Snapshot, places: Mapping[str, Sequence[int] | N
         count = len(snapshot.topics[name].partitions)
         for number in numbers or range(count):
             if number >= count:
-                raise OperationFailed(f"topic {name} has no partition {number}", f"it has {count}, counted from 0")
+                raise OperationFailed(
+                    f"topic {name} has no partition {number}",
+                    f"the topic's partition count is {count}; numbering starts at 0",
+                )
             chosen.append(every[name, number])
     return chosen
 
@@ -59,7 +62,7 @@ def refuse_unknown(node: int, snapshot: Snapshot) -> None:
         raise failure
     if node not in snapshot.brokers:
         known = ", ".join(map(str, sorted(snapshot.brokers)))
-        raise OperationFailed(f"broker {node} is not among the brokers", f"there are {known}")
+        raise OperationFailed(f"broker {node} is not running or does not exist", f"running brokers: {known}")
 
 
 def held_by(node: int, snapshot: Snapshot, moving: Moving) -> list[HeldPartition]:
@@ -87,7 +90,7 @@ def refuse_leaderless(held: list[HeldPartition]) -> None:
     if stuck:
         raise Declined(
             f"{counted(len(stuck), 'partition')} without a leader cannot be copied to other brokers: {listed(stuck)}",
-            "start the brokers that hold them, or delete what is to be given up",
+            "start the brokers that hold the offline partitions, or delete topics that you no longer need",
         )
 
 

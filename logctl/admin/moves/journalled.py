@@ -48,6 +48,8 @@ def find_reassignment(source: str, cluster: Cluster, deadline: Deadline) -> Name
     try:
         record = History(moving, 0).find(source)
     except UsageError:
-        hint = "`logctl reassign list` shows those of the journal"
-        raise UsageError(f"{source} is neither a file nor one reassignment of this cluster", hint) from None
+        hint = "run `logctl reassign list` to list the reassignment ids"
+        raise UsageError(
+            f"{source} is neither a file nor the unique id of a reassignment of this cluster", hint
+        ) from None
     return NamedReassignment(f"plan {record.plan_id}", targets_of(record), record)

@@ -34,11 +34,15 @@ class TransferLeader(NamedTuple):
         if unfit := [
             place_text(one.place) for one in chosen if self.broker not in {*one.partition.isr} & {*one.target}
         ]:
-            hint = "`logctl partition move` gives it one"
-            raise Declined(f"broker {self.broker} has no replica in sync of {listed(unfit)}", hint)
+            hint = "run `logctl partition move` to place a replica on the broker"
+            raise Declined(f"broker {self.broker} has no in-sync replica of {listed(unfit)}", hint)
         targets = [TargetReplicas(one.place, tuple(sorted(one.target, key=self.broker.__ne__))) for one in chosen]
-        plan = reordered_and_elected(f"let broker {self.broker} lead", targets, snapshot)
-        return plan if plan.steps else plan._replace(notes=(f"broker {self.broker} leads them already",))
+        plan = reordered_and_elected(f"transfer leadership to broker {self.broker}", targets, snapshot)
+        return (
+            plan
+            if plan.steps
+            else plan._replace(notes=(f"broker {self.broker} already leads the selected partitions",))
+        )
 
 
 def reordered_and_elected(title: str, targets: Sequence[TargetReplicas], snapshot: Snapshot) -> Plan:

@@ -28,7 +28,7 @@ class MoveLimits(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if any(limit is not None and limit <= 0 for limit in (self.at_once, self.per_broker)):
-            raise UsageError("at least one partition has to move at a time")
+            raise UsageError("the number of partitions to move at a time must be 1 or more")
         check_gates(self.allowed)
 
     def warnings(self) -> tuple[str, ...]:
@@ -39,16 +39,16 @@ class MoveLimits(NamedTuple):
 def check_gates(names: Collection[str]) -> None:
     for name in names:
         if name not in GATES:
-            raise UsageError(f"--allow {name}: there is no such gate", f"there are {', '.join(GATES)}")
+            raise UsageError(f"--allow {name}: unknown safety gate", f"valid gates: {', '.join(GATES)}")
 
 
 def parse_rate(text: str) -> int:
     """'50MiB' in bytes a second. Raises UsageError."""
     rate = size_bytes(text.removesuffix("/s"))
     if rate is None or rate > _FASTEST_BYTES_PER_S:
-        raise UsageError(f"--throttle {text}: this is not a rate", "write it as 50MiB, in bytes a second")
+        raise UsageError(f"--throttle {text}: this is not a rate", "write the rate in bytes per second, such as 50MiB")
     if rate < 1:
-        raise UsageError("the throttle must be more than 0", "write it as 50MiB")
+        raise UsageError("the throttle must be more than 0", "write the rate in bytes per second, such as 50MiB")
     return int(rate)
 
 

@@ -54,7 +54,10 @@ class MoveBetweenLogDirs(NamedTuple):
     def check(self) -> None:
         check_gates(self.allowed)
         if bool(self.places) != bool(self.to):
-            raise UsageError("partitions and --to go together", "leave out both to level the directories")
+            raise UsageError(
+                "partitions and --to must be given together",
+                "omit both partitions and --to to balance the log directories by size",
+            )
 
     def wants(self) -> Wants:
         return Wants(tuple(self.places), near=True, looks=(DISKS, CLAIMS, *([UNCLAIMED] if self.bytes_per_s else [])))
@@ -77,7 +80,10 @@ class MoveBetweenLogDirs(NamedTuple):
     def _held(self, snapshot: Snapshot) -> list[Place]:
         held = [one.place for one in chosen_partitions(snapshot, self.places) if self.broker in one.partition.replicas]
         if not held:
-            raise OperationFailed(f"broker {self.broker} has none of these partitions", "see `logctl logdir describe`")
+            raise OperationFailed(
+                f"broker {self.broker} has no replica of the selected partitions",
+                "run `logctl logdir describe` to list the broker's replicas",
+            )
         return held
 
 
@@ -85,7 +91,10 @@ def _levelled(log_dirs: Sequence[BrokerLogDir], any_disk: bool) -> Paths:
     """Directories are the planner's brokers here; cordoned ones are drained."""
     usable = dict(enumerate(one for one in log_dirs if one.failure is None))
     if all(one.cordoned for one in usable.values()):
-        raise OperationFailed("the broker reports no log directory that takes replicas", "see `logctl logdir list`")
+        raise OperationFailed(
+            "the broker reports no log directory that accepts new replicas",
+            "run `logctl logdir list` to find offline or cordoned log directories",
+        )
     partitions = [
         PlacedPartition((replica.topic, replica.partition), (number,), replica.size_bytes)
         for number, one in usable.items()
@@ -137,11 +146,11 @@ def _without_room(broker: int, wanted: Paths, log_dirs: Sequence[BrokerLogDir], 
     room, needed = {one.path: room_of(one) for one in log_dirs if is_open(one)}, Counter[str]()
     for place, path in wanted.items():
         if path not in room:
-            hint = f"these do: {', '.join(room) or 'none'}"
-            raise OperationFailed(f"{path} is no log directory of broker {broker} that takes replicas", hint)
+            hint = f"usable log directories: {', '.join(room) or 'none'}"
+            raise OperationFailed(f"{path} is not a usable log directory of broker {broker}", hint)
         needed[path] += facts.sizes.get(place, 0)
     return [
-        ClosedGate("disk", f"with {RESERVE_PERCENT}% of it kept free, {path} has no room for {size_text(size)}")
+        ClosedGate("disk", f"with {RESERVE_PERCENT}% of the disk kept free, {path} has no room for {size_text(size)}")
         for path, size in needed.items()
         if (free := room[path]) is not None and size > max(free, 0)
     ]
@@ -197,7 +206,10 @@ def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> G
     while last.done < len(wanted):
         backoff.pause(deadline)
         if deadline.expired:
-            raise DeadlineExceeded(f"no progress for {deadline.timeout_s:g} s", "see `logctl logdir describe`")
+            raise DeadlineExceeded(
+                f"the move between log directories made no progress for {deadline.timeout_s:g} s",
+                "run `logctl logdir describe` to check the replicas",
+            )
         try:
             found = describe_log_dirs(cluster, deadline, [broker], by_topic(wanted))
         except (Unreachable, DeadlineExceeded):

@@ -140,7 +140,7 @@ class _SeenReplicas:
 
     def obstacle(self, rest: ReplicaMove) -> str:
         if rest.leader < 0:
-            return "there is no leader to copy from"
+            return "the partition has no leader to copy from"
         for broker in rest.adding:
             size, usable_bytes = self._replicas.get((rest.place, broker), (None, None))
             if broker not in self._cluster.brokers:
@@ -150,7 +150,7 @@ class _SeenReplicas:
             if size is None and broker in self._with_failed_dir:
                 return f"a log directory of broker {broker} has failed"
             if usable_bytes is not None and usable_bytes < rest.size_bytes:
-                return f"the disk of broker {broker} has no room for the rest"
+                return f"the disk of broker {broker} has no room for the rest of the partition"
         return ""
 
 

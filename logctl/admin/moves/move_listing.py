@@ -20,12 +20,12 @@ class ListedMove(TypedDict):
     partition: int
     adding: Annotated[list[int], "broker ids that get a replica"]
     removing: Annotated[list[int], "broker ids whose replica will be removed"]
-    copied_bytes: Annotated[int | None, "what the added replicas have; null: not reported"]
-    total_bytes: Annotated[int | None, "what they will have; null: not reported"]
-    bytes_per_second: Annotated[float | None, "null at the first look: it is measured with --watch"]
-    left_ms: Annotated[int | None, "time left at this rate; null while it is not known"]
-    throttle_bytes_per_second: Annotated[int | None, "the lowest limit on brokers; null: not throttled"]
-    stuck: Annotated[str | None, "why it cannot end as things are"]
+    copied_bytes: Annotated[int | None, "bytes copied to the new replicas so far; null: not reported"]
+    total_bytes: Annotated[int | None, "total bytes to copy to the new replicas; null: not reported"]
+    bytes_per_second: Annotated[float | None, "the copy rate; null until a second sample is taken (--watch)"]
+    left_ms: Annotated[int | None, "estimated time left at the current copy rate; null: not known yet"]
+    throttle_bytes_per_second: Annotated[int | None, "the lowest replication throttle; null: not throttled"]
+    stuck: Annotated[str | None, "why the partition's reassignment cannot finish; null: not stuck"]
 
 
 LISTED = Listing(
@@ -64,21 +64,21 @@ def listed(one: RunningMove) -> ListedMove:
 
 
 class ListedProgress(TypedDict):
-    name: Annotated[str, "the file or the plan of the journal; 'cluster' for whatever is moving"]
-    state: Annotated[str, "done, moving, stuck, unfinished (partitions wait and none moves) or differs"]
+    name: Annotated[str, "the reassignment's file or journal plan; 'cluster' for all running reassignments"]
+    state: Annotated[str, "reassignment state: done, moving, stuck, unfinished (stopped early) or differs (from plan)"]
     partitions: int
     arrived: int
-    waiting: Annotated[list[str], "partitions of later waves"]
-    differing: Annotated[list[str], "partitions that are neither where they were nor where they shall be"]
+    waiting: Annotated[list[str], "partitions whose reassignment has not started yet"]
+    differing: Annotated[list[str], "partitions that have neither their original nor their target replicas"]
     copied_bytes: int
-    total_bytes: Annotated[int, "grows with what is written meanwhile"]
+    total_bytes: Annotated[int, "total bytes to copy; grows as records are produced"]
     bytes_per_second: float | None
-    left_ms: Annotated[int | None, "null while it is not known, and when stuck"]
+    left_ms: Annotated[int | None, "estimated time until the reassignment ends; null: unknown or stuck"]
     left_least_ms: int | None
     left_most_ms: int | None
     throttle_bytes_per_second: int | None
-    stuck: Annotated[str | None, "the reason"]
-    throttled_topics: Annotated[list[str], "those of its topics that name throttled replicas although nothing moves"]
+    stuck: Annotated[str | None, "why the reassignment cannot finish; null: not stuck"]
+    throttled_topics: Annotated[list[str], "reassigned topics that are still throttled although no partition moves"]
     moves: list[ListedMove]
 
 
@@ -110,9 +110,9 @@ PROGRESS = Listing(
 
 
 class ListedReassignmentRun(TypedDict):
-    name: Annotated[str, "the id in the journal"]
-    at: Annotated[str, "when it was planned, in UTC"]
-    state: Annotated[str, "as in `logctl audit list`"]
+    name: Annotated[str, "the reassignment's id in the journal"]
+    at: Annotated[str, "when the reassignment was planned, in UTC"]
+    state: Annotated[str, "the reassignment's state, as `logctl audit list` shows it"]
     partitions: int
     title: str
 
@@ -132,11 +132,11 @@ RUNS = Listing(
 
 
 class ListedThrottle(TypedDict):
-    name: Annotated[str, "the broker or topic"]
+    name: Annotated[str, "the broker or topic that the throttle is set on"]
     setting: str
     value: str
-    plan_id: Annotated[str | None, "the plan of the journal that has set it; null: another client has"]
-    left_over: Annotated[bool, "that plan's moves have ended"]
+    plan_id: Annotated[str | None, "id of the journal plan that set the throttle; null: set by another client"]
+    left_over: Annotated[bool, "whether the reassignment that set the throttle has ended"]
 
 
 THROTTLES = Listing(

@@ -32,7 +32,7 @@ class MovePartitions(NamedTuple):
         if len(set(self.brokers)) != len(self.brokers):
             raise UsageError(f"a broker is named twice: {','.join(map(str, self.brokers))}")
         if not self.listed and not (self.places and self.brokers):
-            raise UsageError("say which partitions are to move, and to which brokers")
+            raise UsageError("name the partitions to move, and the target brokers with --to")
 
     def wants(self) -> Wants:
         topics = tuple(dict.fromkeys([*self.places, *(one.place[0] for one in self.listed)]))
@@ -44,7 +44,7 @@ class MovePartitions(NamedTuple):
         chosen = chosen_partitions(snapshot, self.places or by_topic(one.place for one in self.listed))
         targets = self.listed or [TargetReplicas(one.place, _turned(self.brokers, at)) for at, one in enumerate(chosen)]
         plan = schedule(targets, snapshot, self.pace).plan(f"move {counted(len(targets), 'partition')}")
-        note = f"{listed(place_text(one.place) for one in chosen)}: the replicas are on these brokers already"
+        note = f"{listed(place_text(one.place) for one in chosen)}: the replicas are already on the target brokers"
         return plan if plan.steps else plan._replace(notes=(note,))
 
 
@@ -58,5 +58,5 @@ def parse_brokers(text: str) -> tuple[int, ...]:
     """'2,3,1' -> (2, 3, 1). Raises UsageError."""
     parts = [part.strip() for part in text.split(",")]
     if not all(part.isascii() and part.isdigit() for part in parts):
-        raise UsageError(f"{text!r} does not name brokers", "write their ids joined by commas: 2,3,1")
+        raise UsageError(f"{text!r} is not a list of broker ids", "separate the broker ids with commas: 2,3,1")
     return tuple(map(int, parts))

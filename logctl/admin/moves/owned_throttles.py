@@ -103,7 +103,10 @@ def claim_of(
 
     def of(kind: str, name: str, settings: Sequence[str]) -> dict[str, str | None]:
         if Entity(kind, name) not in before:
-            raise OperationFailed(f"the throttles of {kind} {name} cannot be read", "move without: --throttle none")
+            raise OperationFailed(
+                f"the throttles of {kind} {name} cannot be read",
+                "add --throttle none to move replicas without a throttle",
+            )
         return {setting: before[Entity(kind, name)][setting] for setting in settings}
 
     partitions = by_topic(places)
@@ -116,7 +119,7 @@ def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool) -> Plan:
     rate = f"{rate_text(claim.bytes_per_s)}{' at first' if claim.adapts else ''}"
     sentence = f"throttle the move to {rate} on brokers {listed(claim.rates)}"
     limit = Undo(SET_THROTTLES, sentence, {"claim": claim._asdict(), "replaces": replaces})
-    lift = Undo(RESTORE_THROTTLES, "put the throttles back to what they were", {"claim": claim._asdict()})
+    lift = Undo(RESTORE_THROTTLES, "restore the previous throttles", {"claim": claim._asdict()})
     steps = Step(*limit, (claim.resource,), lift), *plan.steps, Step(*lift, (claim.resource,), limit)
     return plan._replace(changes=(*plan.changes, Change(claim.resource, {}, {})), steps=steps)
 
@@ -139,7 +142,9 @@ def set_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dead
     for entity, now in claim.settings(cluster, deadline).items():
         before = claim.rates[entity.name] if entity.kind == "broker" else {}
         if not arguments["replaces"] and any(now[name] not in (text, rate) for name, text in before.items()):
-            raise StalePlan(f"the throttle of {entity} has changed since this was planned", "plan it again")
+            raise StalePlan(
+                f"the throttle of {entity} has changed since the plan was made", "plan the reassignment again"
+            )
         edits[entity] = dict.fromkeys(before, rate)
     apply_edits(cluster, edits, deadline, dry)
     return {claim.resource: None}
@@ -154,23 +159,27 @@ def restore_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: 
         _restore(cluster, claim, deadline)
     except DeadlineExceeded as error:
         raise OperationFailed(
-            f"throttles may be left: {error.message}", "run `logctl reassign throttle clear`"
+            f"replication throttles may still be set: {error.message}",
+            "run `logctl reassign throttle clear` to remove the throttles",
         ) from None
     return {claim.resource: None}
 
 
 def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None:
     if claim.is_needed(cluster, deadline):
-        raise OperationFailed("the throttles stay while partitions are moving", "see `logctl reassign status`")
+        raise OperationFailed(
+            "the throttles cannot be removed while partitions are moving",
+            "run `logctl reassign status` to see the progress",
+        )
     backoff = Backoff()
     # Everything is written, also what seems right: a broker may not show the last change yet.
     apply_edits(cluster, claim.restored(claim.settings(cluster, deadline)), deadline)
     while claim.restored(now := claim.settings(cluster, deadline)) != now:
         backoff.pause(deadline)
         if deadline.expired:
-            raise DeadlineExceeded("the cluster still shows them")
+            raise DeadlineExceeded("the cluster still reports the throttles")
     if down := [broker for broker in claim.rates if Entity("broker", broker) not in now]:
-        hint = "when they are back: `logctl reassign throttle clear`"
+        hint = "run `logctl reassign throttle clear` once the brokers are running again"
         raise OperationFailed(f"brokers that are down keep their throttle: {listed(down)}", hint)
 
 

@@ -17,27 +17,27 @@ class BrokerBeforeAfter(TypedDict):
     rack: str | None
     replicas_before: int
     replicas_after: int
-    leaders_before: Annotated[int, "partitions of which it is the preferred leader"]
+    leaders_before: Annotated[int, "number of partitions with this broker as preferred leader, before the moves"]
     leaders_after: int
     bytes_before: int
     bytes_after: int
 
 
 class ListedGate(TypedDict):
-    gate: Annotated[str, "its name for --allow"]
+    gate: Annotated[str, "the safety gate's name, as --allow accepts it"]
     sentence: str
 
 
 class ListedReassignmentPlan(TypedDict):
-    name: Annotated[str, "the goal"]
-    partitions: Annotated[int, "how many change"]
+    name: Annotated[str, "the goal of the reassignment"]
+    partitions: Annotated[int, "number of partitions whose replicas change"]
     copied_bytes: int
-    least_bytes: Annotated[int | None, "what any plan must copy that comes as near to the goal; null for a file"]
-    leader_changes: Annotated[int, "partitions that get another preferred leader"]
+    least_bytes: Annotated[int | None, "minimum bytes that any equally balanced plan must copy; null for a file"]
+    leader_changes: Annotated[int, "number of partitions whose preferred leader changes"]
     waves: int
     throttle_bytes_per_second: int | None
-    duration_ms: Annotated[int | None, "at the throttle, with what is written meanwhile"]
-    gates: Annotated[list[ListedGate], "what would keep it from being executed"]
+    duration_ms: Annotated[int | None, "estimated duration at the throttle rate, allowing for new records"]
+    gates: Annotated[list[ListedGate], "the safety gates that would block the reassignment"]
     risks: list[str]
     brokers: list[BrokerBeforeAfter]
 

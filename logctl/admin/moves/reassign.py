@@ -74,6 +74,9 @@ class RollBack(NamedTuple):
         if record is not None:
             record.refuse_unsettled("rolled back")
         if not all(target.origin for target in targets):
-            raise UsageError(f"{name} does not say where the replicas were", "name its run: `logctl reassign list`")
+            raise UsageError(
+                f"{name} does not record the original replicas",
+                "give the reassignment's id from `logctl reassign list` instead",
+            )
         back = tuple(TargetReplicas(target.place, target.origin, target.replicas) for target in targets)
         return Reassign(None, self.limits, back, f"roll back {name}")

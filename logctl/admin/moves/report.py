@@ -36,14 +36,17 @@ def report_of(title: str, schedule: MoveSchedule, planned: BalancedReplicas | No
 def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str]:
     risks, copying = [], {move.place: move for move in schedule.moves if move.adding}
     if planned is not None and not planned.reached:
-        risks.append("no plan was found with every broker within the tolerance: sizes, racks, disks or pins limit it")
+        risks.append(
+            "no plan was found with every broker within the tolerance, given the partition sizes, racks, free disk "
+            "space and pinned topics"
+        )
     if unsized := [place_text(place) for place in copying if place not in schedule.facts.sizes]:
-        risks.append(f"no size is reported of {listed(unsized)}: they count as empty")
+        risks.append(f"partitions without a reported size are counted as empty: {listed(unsized)}")
     alone = [
         place_text(one.place) for one in schedule.partitions if one.place in copying and len(one.partition.isr) < 2
     ]
     if alone:
-        risks.append(f"there is one replica in sync to copy from for {listed(alone)}")
+        risks.append(f"only one in-sync replica is available to copy from for {listed(alone)}")
     if schedule.limits.bytes_per_s is None and (copied := sum(move.copied_bytes for move in copying.values())):
         risks.append(f"{size_text(copied)} are copied without a throttle")
     return risks

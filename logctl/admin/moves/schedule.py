@@ -138,18 +138,20 @@ def _other_runs(snapshot: Snapshot, other_partitions: Iterable[str]) -> Iterator
     if names := listed(sorted(other_partitions)):
         yield ClosedGate("moving", f"another reassignment is running: {names}")
     elif running := [one.claim.plan_id for one in claims_in(snapshot) if one.is_running]:
-        yield ClosedGate("moving", f"another process carries out plan {running[0]}")
+        yield ClosedGate("moving", f"another process is running plan {running[0]}")
 
 
 def _move(one: HeldPartition, target: TargetReplicas, snapshot: Snapshot, facts: MoveFacts) -> ReplicaMove:
     if target.origin and set(one.target) not in (set(target.origin), set(target.replicas)):
         was, now = (",".join(map(str, replicas)) for replicas in (target.origin, one.target))
-        raise StalePlan(f"{place_text(one.place)} was expected on brokers {was}, and is on {now}", "plan it again")
+        raise StalePlan(
+            f"{place_text(one.place)} was expected on brokers {was}, and is on {now}", "plan the reassignment again"
+        )
     assert one.partition.leader is not None
     size, rate = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)
     move = ReplicaMove(one.place, one.settled, target.replicas, one.partition.leader, size, rate)
     for broker in move.adding:
         if broker not in snapshot.brokers:
             there = ", ".join(map(str, sorted(snapshot.brokers)))
-            raise OperationFailed(f"no broker {broker} is running", f"there are {there}")
+            raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {there}")
     return move

@@ -119,9 +119,9 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
     if item["stuck"]:
         yield f"reason: {item['stuck']}"
     if item["state"] == "unfinished":
-        yield f"not begun: {listed(item['waiting'])}; if it was interrupted: `logctl audit resume`"
+        yield f"not started: {listed(item['waiting'])}; run `logctl audit resume` if the reassignment was interrupted"
     if item["differing"]:
-        yield f"deleted, or on other brokers than planned: {listed(item['differing'])}"
+        yield f"partitions deleted or not on the planned brokers: {listed(item['differing'])}"
     if item["throttled_topics"]:
         yield f"still throttled: {listed(item['throttled_topics'])}; see `logctl reassign throttle show`"
 

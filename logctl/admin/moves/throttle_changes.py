@@ -18,7 +18,7 @@ from logctl.errors import OperationFailed
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
-_TITLE = "remove the throttles of replication"
+_TITLE = "remove the replication throttles"
 
 
 class RemoveThrottles(NamedTuple):
@@ -53,7 +53,7 @@ class NothingThrottled(NamedTuple):
         return Wants()
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        return Plan(_TITLE, notes=("no throttle of replication is set",), cluster_id=snapshot.cluster_id)
+        return Plan(_TITLE, notes=("no replication throttle is set",), cluster_id=snapshot.cluster_id)
 
 
 class RemoveLeftovers(NamedTuple):
@@ -69,7 +69,11 @@ class RemoveLeftovers(NamedTuple):
         claims = claims_in(snapshot)
         plan = joined_plans(_TITLE, [restoration(one for one in claims if one.is_left_over)], snapshot.cluster_id)
         in_use = [f"plan {one.claim.plan_id} still needs its throttles" for one in claims if not one.is_left_over]
-        notes = () if plan.steps else ("no plan of the journal has left a throttle (--all removes those of others)",)
+        notes = (
+            ()
+            if plan.steps
+            else ("logctl has left no throttle behind (--all also removes throttles set by other clients)",)
+        )
         return plan._replace(notes=notes, warnings=tuple(in_use))
 
 
@@ -91,7 +95,10 @@ class ChangeThrottleRate(NamedTuple):
             found = replication_throttles(cluster, (), deadline).brokers
             settings = {str(broker): tuple(rates) for broker, rates in found.items() if broker in moving}
         if not settings:
-            raise OperationFailed("no throttled move is running", "see `logctl reassign execute --help`")
+            raise OperationFailed(
+                "no throttled reassignment is running",
+                "start a throttled reassignment with `logctl reassign execute --throttle RATE`",
+            )
         rate = str(self.bytes_per_s)
         changes = (ChangeSettings(Entity("broker", one), dict.fromkeys(names, rate)) for one, names in settings.items())
         return CombinedOperation(f"throttle the move to {rate_text(self.bytes_per_s)}", tuple(changes))

@@ -125,7 +125,10 @@ class _WaveRun:
             yield Progressed("partition", 0, len(self._targets), stuck=closed.sentence)
             backoff.pause(self._deadline)
             if self._deadline.left_s < self._deadline.timeout_s / 2:
-                raise OperationFailed(f"the wave was not begun: {closed.sentence}", "make room, or plan again")
+                raise OperationFailed(
+                    f"the next wave of moves was not started: {closed.sentence}",
+                    "free disk space, or plan the reassignment again",
+                )
 
     def _start(self) -> None:
         """The controller learns only with the broker's next heartbeat that a cordon is removed."""
@@ -162,7 +165,7 @@ class _WaveRun:
         left = f"with {counted(len(self._open), 'partition')} left to move{f': {stuck}' if stuck else ''}"
         return DeadlineExceeded(
             f"no progress for {self._deadline.timeout_s:g} s, {left}",
-            "the cluster goes on moving them: see `logctl reassign status`, or end it with `logctl reassign cancel`",
+            "the reassignment continues: run `logctl reassign status` to follow it, or `logctl reassign cancel`",
         )
 
     def _progress(self, seen: RunningMoves, total: int) -> Progressed:

@@ -77,12 +77,12 @@ _SHOWN: Final = 10
 
 
 def _offline_partitions(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
-    hint = "start the brokers that hold them; `logctl partition list --offline` shows which"
+    hint = "start the brokers of the offline partitions; run `logctl partition list --offline` to find them"
     yield from _by_topic(view, lambda _, one: one.leader is None, Severity.CRITICAL, "without a leader", hint)
 
 
 def _under_replicated(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
-    hint = "`logctl partition list --under-replicated` shows which brokers lag"
+    hint = "run `logctl partition list --under-replicated` to find the lagging brokers"
     yield from _by_topic(
         view,
         lambda name, one: bool(missing(one, _adding(view, name, one))),
@@ -107,8 +107,8 @@ def _at_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findin
         view,
         lambda name, one: len(one.isr) == _must_have(view, name, one) and bool(missing(one, _adding(view, name, one))),
         Severity.WARNING,
-        "with just as many replicas in sync as min.insync.replicas asks for",
-        "one more loss, and they refuse writes with acks=all: restart nothing now",
+        "with exactly min.insync.replicas in sync",
+        "do not restart a broker now: if one more replica fails, these partitions refuse writes with acks=all",
     )
 
 
@@ -141,8 +141,11 @@ def _preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[_
                 wanted.setdefault(one.replicas[0], []).append(one.leader == one.replicas[0])
     for broker, leads in sorted(wanted.items()):
         if not all(leads):
-            sentence = f"leads {sum(leads)} of the {len(leads)} partitions that should prefer it and could have it"
-            hint = "`logctl partition elect --preferred` makes it their leader"
+            sentence = (
+                f"the broker leads only {sum(leads)} of the {len(leads)} partitions whose in-sync preferred replica "
+                "it holds"
+            )
+            hint = "run `logctl partition elect --preferred` to elect the preferred leaders"
             yield _Finding(Severity.INFO, f"broker {broker}", sentence, hint)
 
 
@@ -156,7 +159,7 @@ def _internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[_F
         if found:
             count = counted(len(view.topics[name].partitions), "partition")
             sentence = f"{len(found)} of {count} with fewer replicas than the {wanted} configured: {_listed(found)}"
-            command = f"`logctl topic alter {name} --replication-factor {wanted}` adds the missing replicas"
+            command = f"run `logctl topic alter {name} --replication-factor {wanted}` to add the missing replicas"
             hint = command if len(view.brokers) >= wanted else f"start the missing brokers; then {command}"
             yield _Finding(Severity.WARNING, f"topic {name}", sentence, hint)
 
@@ -165,7 +168,7 @@ def _group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator
     for fault, numbers in view.coordinator_faults.items():
         severity = Severity.WARNING if fault.startswith(LOADING) else Severity.CRITICAL
         sentence = f"{counted(len(numbers), 'partition')} {fault}, whose groups have no coordinator: {_listed(numbers)}"
-        hint = "these groups can neither join nor commit; the log of the partitions' broker has the reason"
+        hint = "check the log of the partitions' leader for the cause; the affected groups can neither join nor commit"
         yield _Finding(severity, f"topic {OFFSETS_TOPIC}", sentence, hint)
 
 
@@ -180,9 +183,9 @@ def _stays(view: ClusterView, topic: str, partition: Partition) -> int:
 
 def _controller(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     failure = view.unseen.get("quorum")
-    hint = "without one nothing can be created, changed or elected: a majority of the controllers must be running"
+    hint = "start a majority of the controllers: metadata changes and leader elections need an active controller"
     if isinstance(failure, NeedsKRaft):
-        hint = "without one nothing can be created, changed or elected: the brokers must reach ZooKeeper"
+        hint = "check that the brokers reach ZooKeeper: metadata changes and leader elections need a controller"
         yield _Finding(Severity.INFO, _CLUSTER, "this cluster uses ZooKeeper, whose own health is not checked")
     if view.quorum is not None:
         if view.quorum.leader_id is None:
@@ -191,7 +194,7 @@ def _controller(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findin
         if view.controller_id < 0:
             yield _Finding(Severity.CRITICAL, _CLUSTER, "there is no active controller", hint)
         elif view.controller_id in view.silent:
-            sentence = f"it is the controller and does not answer: {view.silent[view.controller_id].message}"
+            sentence = f"the active controller does not answer: {view.silent[view.controller_id].message}"
             yield _Finding(Severity.CRITICAL, f"broker {view.controller_id}", sentence, hint)
     elif failure.kafka_name in _NO_LEADER or unanswered(failure):
         yield _Finding(Severity.CRITICAL, _CLUSTER, f"no controller answers: {failure.message}", hint)
@@ -212,16 +215,16 @@ def _lagging_quorum(view: ClusterView, limits: HealthThresholds) -> Iterator[_Fi
     hint = _REACHES_LEADER
     if len(quorum.voters) - len(late) < needed:
         severity = Severity.CRITICAL
-        hint = f"{needed} of {len(quorum.voters)} voters must keep up, or nothing can be changed"
+        hint = f"check the lagging voters: metadata changes need {needed} of {len(quorum.voters)} voters to keep up"
     for one in late:
-        yield _Finding(severity, f"node {one.node_id}", f"votes in the metadata quorum and {_how_late(one)}", hint)
+        yield _Finding(severity, f"node {one.node_id}", f"the metadata quorum voter {_how_late(one)}", hint)
     level = {one.node_id for one in (*quorum.voters, *quorum.observers) if not _late(one, limits)}
     for one in quorum.observers:
         # The leader lists a directory for minutes after its node has lost it.
         if one.node_id not in level and _late(one, limits):
             # Another check reports brokers that are gone.
             here = Severity.WARNING if one.node_id in view.brokers else Severity.INFO
-            sentence = f"follows the metadata log and {_how_late(one)}: it acts on what was so then"
+            sentence = f"the metadata quorum observer {_how_late(one)}, so its metadata may be stale"
             yield _Finding(here, f"node {one.node_id}", sentence, _REACHES_LEADER)
 
 
@@ -233,14 +236,17 @@ def _voters(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for one in quorum.voters:
         back = [seen for seen in quorum.observers if seen.node_id == one.node_id and _is_newer(seen, one)]
         if back:
-            sentence = f"votes from directory {one.directory_id}, which is gone: it is back with {back[0].directory_id}"
+            sentence = (
+                f"the voter's directory {one.directory_id} is gone: the node now runs with directory "
+                f"{back[0].directory_id}"
+            )
             yield _Finding(Severity.WARNING, f"node {one.node_id}", sentence, _replace_vote(quorum, one.node_id))
     count, nodes = len(quorum.voters), {one.node_id for one in (*quorum.voters, *quorum.observers)} | {*view.brokers}
     if count < _ENOUGH_VOTERS <= len(nodes):
-        sentence = f"{counted(count, 'voter')} in the metadata quorum: the loss of one ends it"
+        sentence = f"{counted(count, 'voter')} in the metadata quorum: one failed voter stops all metadata changes"
         yield _Finding(Severity.WARNING, _CLUSTER, sentence, _more_voters(view, quorum))
     elif count and count % 2 == 0:
-        may_fail = f"{count // 2 - 1} may be lost, no more than of {count - 1}"
+        may_fail = f"{count // 2 - 1} may fail, the same number as with {count - 1}"
         sentence = f"{count} voters in the metadata quorum: {may_fail}"
         yield _Finding(Severity.INFO, _CLUSTER, sentence, _more_voters(view, quorum))
 
@@ -258,7 +264,7 @@ def _is_newer(observer: QuorumReplica, voter: QuorumReplica) -> bool:
 def _replace_vote(quorum: Quorum, node_id: int) -> str:
     at = quorum.addresses.get(node_id, "CONTROLLER://HOST:PORT").split(", ")[0]
     return (
-        "a node of the bundled engine replaces that vote once it has caught up; otherwise "
+        "a node of the bundled engine replaces its voter entry once it has caught up; otherwise run "
         f"`logctl cluster quorum-remove {node_id}`, then `logctl cluster quorum-add {node_id} --listener {at}`"
     )
 
@@ -268,11 +274,11 @@ def _more_voters(view: ClusterView, quorum: Quorum) -> str:
     for one in quorum.observers:
         at = quorum.addresses.get(one.node_id)
         if at and one.node_id not in voters and one.node_id in view.brokers:
-            return f"`logctl cluster quorum-add {one.node_id} --listener {at.split(', ')[0]}` gives one more a vote"
-    return "start another controller and give it a vote: `logctl node join --voter` does both on the bundled engine"
+            return f"run `logctl cluster quorum-add {one.node_id} --listener {at.split(', ')[0]}` to add a voter"
+    return "start another controller and add it as a voter; on the bundled engine, run `logctl node join --voter`"
 
 
-_REACHES_LEADER: Final = "is it running, and does it reach the leader?"
+_REACHES_LEADER: Final = "check that the node is running and can reach the quorum leader"
 
 
 def _late(one: QuorumReplica, limits: HealthThresholds) -> bool:
@@ -299,14 +305,19 @@ def _missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[_F
             for broker in partition.replicas:
                 holding[broker] = holding.get(broker, 0) + 1
     for broker in sorted((holding.keys() | view.fenced) - view.brokers.keys()):
-        state = "is registered and does not serve" if broker in view.fenced else "is not among the brokers"
+        state = "the broker is fenced" if broker in view.fenced else "the broker is offline"
         holds = f", and holds {counted(holding[broker], 'replica')}" if broker in holding else ""
-        hint = f"start it, or take it out for good: `logctl node decommission {broker} --drain`"
+        hint = f"start the broker, or remove it permanently with `logctl node decommission {broker} --drain`"
         yield _Finding(Severity.WARNING, f"broker {broker}", f"{state}{holds}", hint)
     for broker, error in sorted(view.silent.items()):
         if unanswered(error):
-            sentence = f"is listed by the cluster and does not answer: {error.message}"
-            yield _Finding(Severity.WARNING, f"broker {broker}", sentence, "is its address reachable from here?")
+            sentence = f"the broker is listed by the cluster but does not answer: {error.message}"
+            yield _Finding(
+                Severity.WARNING,
+                f"broker {broker}",
+                sentence,
+                "check that the broker's advertised address is reachable from this machine",
+            )
 
 
 def _log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
@@ -329,7 +340,7 @@ def _full(broker: int, one: BrokerLogDir, share: float, limits: HealthThresholds
         severity,
         f"broker {broker}",
         f"the volume of {one.path} is {share:.0%} full",
-        "a full volume stops the broker: shorten retention, move replicas, or enlarge it",
+        "a full volume stops the broker: shorten retention, move replicas, or enlarge the volume",
     )
 
 
@@ -338,14 +349,14 @@ def _offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[_
     for broker, directories in sorted(view.log_dirs.items()):
         for one in directories:
             if one.error is not None:
-                sentence = f"log directory {one.path} is offline ({one.error}), and the replicas in it with it"
-                hint = "look at the disk, then restart the broker"
+                sentence = f"log directory {one.path} is offline ({one.error}), and so are its replicas"
+                hint = "check the disk, then restart the broker"
                 yield _Finding(Severity.CRITICAL, f"broker {broker}", sentence, hint)
 
 
 def _not_looked_at(view: ClusterView) -> Iterator[_Finding]:
     for broker, error in sorted(view.silent.items()):
-        sentence = f"its log directories could not be looked at: {error.message}"
+        sentence = f"the broker's log directories could not be checked: {error.message}"
         yield _Finding(Severity.WARNING, f"broker {broker}", sentence, error.hint)
 
 
@@ -355,26 +366,28 @@ def _stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
         gone = [broker for broker in move.adding if broker not in view.brokers]
         subject = f"partition {topic}-{number}"
         if gone:
-            sentence = f"moves to {_brokers(gone)}, which the cluster does not list: it cannot finish"
-            hint = f"start it, or cancel the move: `logctl partition cancel-move {topic}:{number}`"
+            sentence = f"the reassignment cannot finish: the cluster does not list target {_brokers(gone)}"
+            hint = f"start the target broker, or run `logctl reassign cancel {topic}:{number}`"
             yield _Finding(Severity.WARNING, subject, sentence, hint)
         elif move.still_s is not None and move.still_s >= limits.still_s:
-            lack = "" if move.behind_records is None else f", {move.behind_records} records short"
-            sentence = f"moves to {_brokers(move.adding)} and has made no progress for {move.still_s:.0f} s{lack}"
+            lack = "" if move.behind_records is None else f", {move.behind_records} records behind"
+            sentence = (
+                f"the reassignment to {_brokers(move.adding)} has made no progress for {move.still_s:.0f} s{lack}"
+            )
             yield _Finding(Severity.WARNING, subject, sentence, _what_holds_back(view.throttles, topic))
         elif move.still_s is None:
             unwatched.append(f"{topic}-{number}")
     if unwatched:
-        sentence = f"{counted(len(unwatched), 'partition')} under way to other brokers: {_listed(unwatched)}"
-        yield _Finding(Severity.INFO, _CLUSTER, sentence, "progress shows with --watch 5s")
+        sentence = f"{counted(len(unwatched), 'partition')} being reassigned: {_listed(unwatched)}"
+        yield _Finding(Severity.INFO, _CLUSTER, sentence, "add --watch 5s to check the reassignment's progress")
 
 
 def _what_holds_back(throttles: Throttles, topic: str) -> str:
     slowest = throttles.slowest if topic in throttles.topics else None
     if slowest is None:
-        return "it is not throttled: do its brokers reach each other, and is there room on their disks?"
+        return "the reassignment is not throttled: check that the brokers reach each other and have free disk space"
     removal = _unset([f"--broker {broker}" for broker in throttles.brokers] or ["--broker-defaults"], RATES)
-    return f"it is throttled to {slowest} bytes/s, which must be more than is written to it; {removal}"
+    return f"the reassignment is throttled to {slowest} bytes/s, which must exceed the produce rate; {removal}"
 
 
 def _forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
@@ -386,44 +399,46 @@ def _forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterato
     severity = Severity.WARNING if topics and (brokers or every_broker) else Severity.INFO
     if topics:
         named = f"{counted(len(topics), 'topic')}: {_listed([*topics])}"
-        sentence = f"no partition moves, but there are throttled replicas in {named}"
+        sentence = f"no reassignment is running, but there are throttled replicas in {named}"
         settings = [name for names in topics.values() for name in names]
         yield _Finding(severity, _CLUSTER, sentence, _unset([f"--topic {name}" for name in topics], settings))
     if brokers:
-        sentence = f"no partition moves, but the rate of throttled replicas is limited on {_brokers([*brokers])}"
+        sentence = f"no reassignment is running, but a replication throttle is set on {_brokers([*brokers])}"
         settings = [name for rates in brokers.values() for name in rates]
         yield _Finding(severity, _CLUSTER, sentence, _unset([f"--broker {one}" for one in brokers], settings))
     if every_broker:
-        sentence = "no partition moves, but the rate of throttled replicas is limited for all brokers"
+        sentence = "no reassignment is running, but a replication throttle is set for all brokers"
         yield _Finding(severity, _CLUSTER, sentence, _unset(["--broker-defaults"], every_broker))
 
 
 def _unset(flags: Iterable[str], settings: Iterable[str]) -> str:
-    return f"`logctl config unset {' '.join([*flags, *dict.fromkeys(settings)])}` removes the throttle"
+    return f"run `logctl config unset {' '.join([*flags, *dict.fromkeys(settings)])}` to remove the throttle"
 
 
 def _uncompacted(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for name, reason in sorted(view.uncompacted.items()):
-        hint = "the log grows meanwhile; when the cause is removed: `logctl compact trigger`"
-        yield _Finding(Severity.WARNING, f"partition {name}", f"cannot be compacted: {reason}", hint)
+        hint = "fix the cause, then run `logctl compact trigger`; the log grows until then"
+        yield _Finding(Severity.WARNING, f"partition {name}", f"the log cannot be compacted: {reason}", hint)
 
 
 def _expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for broker, days in sorted(view.certificate_days.items()):
         left = counted(int(days), "day") if days >= 2 else counted(max(0, int(days * 24)), "hour")
-        hint = "renew the certificate; for those of logctl's authority: `logctl tls init --replace --dir DIR`"
+        hint = "renew the certificate; if logctl issued it, run `logctl tls init --replace --dir DIR`"
         severity = Severity.WARNING if days < 7 else Severity.INFO
-        yield _Finding(severity, f"broker {broker}", f"has a TLS certificate that expires in {left}", hint)
+        yield _Finding(severity, f"broker {broker}", f"the broker's TLS certificate expires in {left}", hint)
 
 
 def _open_listeners(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for broker, listeners in sorted(view.open_listeners.items()):
         for one in listeners:
             hint = (
-                f"in the settings of the broker: listeners=SASL_SSL://{one.partition('://')[2]}, with "
-                "ssl.keystore.location and sasl.enabled.mechanisms=SCRAM-SHA-512"
+                f"configure the broker with listeners=SASL_SSL://{one.partition('://')[2]}, ssl.keystore.location and "
+                "sasl.enabled.mechanisms=SCRAM-SHA-512"
             )
-            yield _Finding(Severity.INFO, f"broker {broker}", f"{one} is open to everyone who reaches it", hint)
+            yield _Finding(
+                Severity.INFO, f"broker {broker}", f"listener {one} accepts clients without authentication", hint
+            )
 
 
 # -- the table ---------------------------------------------------------------------------------------------------------
@@ -442,8 +457,8 @@ class Check(NamedTuple):
 CHECKS: Final[dict[str, Check]] = {
     "offline-partitions": Check("partitions without a leader", ("topics",), _offline_partitions),
     "under-replicated": Check("replicas that are not in sync", ("topics",), _under_replicated, ("moves",)),
-    "under-min-isr": Check("partitions that refuse writes", ("topics", "min_isr"), _under_min_isr),
-    "at-min-isr": Check("partitions with no replica to spare", ("topics", "min_isr"), _at_min_isr, ("moves",)),
+    "under-min-isr": Check("partitions below min.insync.replicas", ("topics", "min_isr"), _under_min_isr),
+    "at-min-isr": Check("partitions at min.insync.replicas", ("topics", "min_isr"), _at_min_isr, ("moves",)),
     "internal-topics": Check(
         "internal topics with fewer replicas than configured",
         ("topics", "factors"),
@@ -452,19 +467,19 @@ CHECKS: Final[dict[str, Check]] = {
     ),
     "group-coordinators": Check("groups without a coordinator", ("topics", "coordinators"), _group_coordinators),
     "no-preferred-leader": Check("partitions not led by their preferred replica", ("topics",), _preferred_leader),
-    "controller": Check("an active controller that answers", (), _controller, ("quorum",)),
+    "controller": Check("a missing or unresponsive active controller", (), _controller, ("quorum",)),
     "lagging-quorum": Check("voters and observers of the metadata log that lag", ("quorum",), _lagging_quorum),
-    "quorum-voters": Check("votes that are lost, and too few or an even number of voters", ("quorum",), _voters),
+    "quorum-voters": Check("lost voter directories, too few voters or an even number", ("quorum",), _voters),
     "missing-brokers": Check("brokers that are offline", ("topics",), _missing_brokers, ("fenced", "log_dirs")),
-    "full-log-dirs": Check("volumes that fill up", ("log_dirs",), _log_dirs),
+    "full-log-dirs": Check("log directories whose volume is nearly full", ("log_dirs",), _log_dirs),
     "offline-log-dirs": Check("log directories that failed", ("log_dirs",), _offline_log_dirs),
     "stuck-moves": Check(
-        "moves of replicas that make no progress", ("moves",), _stuck_moves, ("topics", "log_dirs", "throttles")
+        "reassignments that make no progress", ("moves",), _stuck_moves, ("topics", "log_dirs", "throttles")
     ),
     "forgotten-throttles": Check(
         "throttles that a reassignment left behind", ("topics", "moves", "throttles"), _forgotten_throttles
     ),
-    "open-listeners": Check("listeners beyond the broker's machine without a login", ("listeners",), _open_listeners),
+    "open-listeners": Check("non-loopback listeners without authentication", ("listeners",), _open_listeners),
     "expiring-certificates": Check("certificates that expire in 30 days", ("certificates",), _expiring_certificates),
     "uncompacted-logs": Check("logs that cannot be compacted", ("compaction",), _uncompacted),
 }
@@ -482,12 +497,15 @@ def known(names: Iterable[str]) -> list[str]:
     chosen = list(dict.fromkeys(names)) or list(CHECKS)
     for name in chosen:
         if name not in CHECKS:
-            raise UsageError(f"there is no health check {name!r}", f"there are {', '.join(CHECKS)}")
+            raise UsageError(f"there is no health check {name!r}", f"valid checks: {', '.join(CHECKS)}")
     return chosen
 
 
 def find(
-    cluster: Cluster, names: Iterable[str], deadline: Deadline, limits: HealthThresholds = HealthThresholds()  # noqa: B008 - immutable
+    cluster: Cluster,
+    names: Iterable[str],
+    deadline: Deadline,
+    limits: HealthThresholds = HealthThresholds(),  # noqa: B008 - immutable
 ) -> list[HealthFinding]:
     """Fetch the state of the cluster once and make the named checks (all when none is): the serious findings, worst
     first.
@@ -499,7 +517,9 @@ def find(
 
 
 def judge(
-    view: ClusterView, names: Iterable[str] = (), limits: HealthThresholds = HealthThresholds()  # noqa: B008 - immutable
+    view: ClusterView,
+    names: Iterable[str] = (),
+    limits: HealthThresholds = HealthThresholds(),  # noqa: B008 - immutable
 ) -> list[HealthFinding]:
     """The findings of the checks named in a view, the worst first. Pure."""
     found = [HealthFinding(name, *finding) for name in known(names) for finding in _made(CHECKS[name], view, limits)]
@@ -517,7 +537,7 @@ def _made(check: Check, view: ClusterView, limits: HealthThresholds) -> Iterator
 
 def _not_made(error: LogctlError) -> _Finding:
     severity = Severity.INFO if isinstance(error, NotOffered) else Severity.WARNING
-    return _Finding(severity, _CLUSTER, f"could not be checked: {error.message}", error.hint)
+    return _Finding(severity, _CLUSTER, f"the check could not run: {error.message}", error.hint)
 
 
 def verdict(findings: Iterable[HealthFinding]) -> str:

@@ -21,23 +21,23 @@ if TYPE_CHECKING:
 class InfoNode(TypedDict):
     id: int
     roles: list[str]
-    host: Annotated[str | None, "null: the cluster does not report it"]
-    port: Annotated[int | None, "null: the cluster does not report it"]
+    host: Annotated[str | None, "the node's host name or IP address; null: not reported"]
+    port: Annotated[int | None, "the node's port; null: not reported"]
     rack: str | None
-    controller: Annotated[bool | None, "is it the active controller? null: the cluster does not report it"]
-    fenced: Annotated[bool | None, "registered and not serving; null: the cluster does not report it"]
-    release: Annotated[str | None, "the newest metadata.version it can run"]
+    controller: Annotated[bool | None, "whether the node is the active controller; null: not reported"]
+    fenced: Annotated[bool | None, "whether the broker is fenced (registered but not serving); null: not reported"]
+    release: Annotated[str | None, "the newest metadata.version that the node supports"]
 
 
 class ClusterInfo(TypedDict):
     name: Annotated[str, "the cluster's id"]
     controller: Annotated[int | None, "node id of the active controller; null while there is none"]
-    topics: Annotated[int, "without the cluster's own"]
+    topics: Annotated[int, "number of topics, excluding internal topics"]
     internal_topics: int
     partitions: int
     replicas: int
-    metadata_version: Annotated[str | None, "the level that was agreed on, by name"]
-    features: Annotated[dict[str, int], "levels that were agreed on"]
+    metadata_version: Annotated[str | None, "the name of the cluster's finalized metadata.version"]
+    features: Annotated[dict[str, int], "the finalized level of each feature"]
     nodes: list[InfoNode]
 
 
@@ -82,9 +82,8 @@ def _info_headline(item: Mapping[str, Any]) -> str:
     version = f", metadata.version {item['metadata_version']}" if item["metadata_version"] else ""
     return (
         neutral(
-            f"cluster {item['name']}, {controller}, {counted(item['topics'], 'topic')} and"
-            f" {item['internal_topics']} of its own, {counted(item['partitions'], 'partition')},"
-            f" {counted(item['replicas'], 'replica')}{version}"
+            f"cluster {item['name']}, {controller}, {counted(item['topics'], 'topic')} and {item['internal_topics']} "
+            f"internal, {counted(item['partitions'], 'partition')}, {counted(item['replicas'], 'replica')}{version}"
         )
         + "\n"
     )
@@ -92,8 +91,8 @@ def _info_headline(item: Mapping[str, Any]) -> str:
 
 class FoundFault(TypedDict):
     severity: Literal["critical", "warning", "info"]
-    check: Annotated[str, "name of the health check that found it"]
-    subject: Annotated[str, "what it is about: 'topic orders', 'broker 2', 'cluster'"]
+    check: Annotated[str, "name of the health check that reported the finding"]
+    subject: Annotated[str, "the resource that the finding is about: 'topic orders', 'broker 2', 'cluster'"]
     sentence: str
     hint: str
 
@@ -104,8 +103,8 @@ class Health(TypedDict):
     brokers: int
     topics: int
     partitions: int
-    checks: Annotated[list[str], "the checks that were made"]
-    findings: Annotated[list[FoundFault], "the worst first; info does not spoil the verdict"]
+    checks: Annotated[list[str], "names of the health checks that ran"]
+    findings: Annotated[list[FoundFault], "the findings, most severe first; severity info does not affect the verdict"]
 
 
 HEALTH = Listing(
@@ -168,20 +167,20 @@ def _health_headline(item: Mapping[str, Any]) -> str:
 class QuorumNode(TypedDict):
     id: int
     role: Literal["leader", "voter", "observer"]
-    end_offset: Annotated[int | None, "end of its log, as the leader knows it"]
-    lag_records: Annotated[int | None, "records it is behind the leader"]
-    lag_ms: Annotated[int | None, "how far behind the leader's clock it is caught up"]
-    last_fetch_ms: Annotated[int | None, "when it last fetched, in ms since 1970; null: not reported"]
-    caught_up_ms: Annotated[int | None, "up to when it has everything, in ms since 1970; null: not reported"]
-    directory_id: Annotated[str | None, "of its log directory; null where voters are fixed by their settings"]
-    address: Annotated[str | None, "where a voter listens; null: not reported"]
+    end_offset: Annotated[int | None, "end offset of the node's metadata log, as known to the quorum leader"]
+    lag_records: Annotated[int | None, "number of metadata records that the node is behind the quorum leader"]
+    lag_ms: Annotated[int | None, "time since the node was last caught up with the quorum leader"]
+    last_fetch_ms: Annotated[int | None, "time of the node's last metadata fetch, in ms since 1970; null: not reported"]
+    caught_up_ms: Annotated[int | None, "when the node was last caught up, in ms since 1970; null: not reported"]
+    directory_id: Annotated[str | None, "id of the node's metadata log directory; null in a static quorum"]
+    address: Annotated[str | None, "the voter's controller listeners; null: not reported"]
 
 
 class QuorumItem(TypedDict):
     name: Annotated[str, "the cluster's id"]
-    leader: Annotated[int | None, "null while there is none"]
+    leader: Annotated[int | None, "node id of the quorum leader; null: no leader"]
     leader_epoch: int
-    high_watermark: Annotated[int, "offset below which the metadata log is agreed on"]
+    high_watermark: Annotated[int, "offset below which the metadata log is committed"]
     replicas: list[QuorumNode]
 
 
@@ -242,17 +241,17 @@ def _quorum_headline(item: Mapping[str, Any]) -> str:
 
 class BrokerRange(TypedDict):
     broker: int
-    lowest: Annotated[int | None, "null where the broker does not offer the API"]
+    lowest: Annotated[int | None, "lowest API version that the broker supports; null: API not supported"]
     highest: int | None
 
 
 class ApiItem(TypedDict):
     name: str
     key: int
-    lowest: Annotated[int | None, "lowest version that all brokers serve; null where they have none in common"]
+    lowest: Annotated[int | None, "lowest API version that all brokers support; null: no common version"]
     highest: int | None
-    used: Annotated[int | None, "the version that logctl uses here; null where it supports none of them"]
-    differs: Annotated[bool, "brokers serve different versions"]
+    used: Annotated[int | None, "the API version that logctl uses with this cluster; null: no common version"]
+    differs: Annotated[bool, "whether the brokers support different versions of the API"]
     brokers: list[BrokerRange]
 
 
@@ -296,15 +295,15 @@ def _ranges(api: Mapping[str, Any]) -> str:
 
 
 class CapabilityItem(TypedDict):
-    name: Annotated[str, "the API"]
+    name: Annotated[str, "the name of the Kafka API"]
     key: int
     offered: Literal["yes", "partly", "no"]
-    purpose: Annotated[str, "what it is good for, to follow 'to'"]
-    since: Annotated[str, "the release of Apache Kafka that first served it"]
-    lowest: Annotated[int | None, "lowest version that all brokers that offer it serve"]
+    purpose: Annotated[str, "the task that the API is needed for"]
+    since: Annotated[str, "the first Apache Kafka release with the API"]
+    lowest: Annotated[int | None, "lowest version supported by all brokers that offer the API"]
     highest: int | None
-    lacked_by: Annotated[list[int], "brokers that do not offer it"]
-    commands: Annotated[list[str], "of logctl, that depend on it"]
+    lacked_by: Annotated[list[int], "ids of the brokers that do not offer the API"]
+    commands: Annotated[list[str], "the logctl commands that need the API"]
     sentence: str
 
 

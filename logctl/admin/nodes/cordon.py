@@ -36,7 +36,9 @@ class CordonBroker(NamedTuple):
         refuse_unknown(self.node_id, snapshot)
         values = {one.name: one.value for one in snapshot.settings[self._change.entity]}
         if self.cordoned and _SETTING not in values:
-            raise OperationFailed(f"broker {self.node_id} has no setting {_SETTING}", "leave out --cordon")
+            raise OperationFailed(
+                f"broker {self.node_id} has no setting {_SETTING}", "run the command without --cordon"
+            )
         return Plan("") if (values.get(_SETTING) == _ALL) == self.cordoned else self._change.plan(snapshot)
 
 

@@ -104,7 +104,7 @@ class Decommission(NamedTuple):
             return  # a broker that was drained and stopped leaves no trace
         known = {*snapshot.brokers, *map(int, (snapshot.states.get(QUORUM) or {}).get("voters", ()))}
         raise OperationFailed(
-            f"node {self.node_id} is not in the cluster", f"there are {', '.join(map(str, sorted(known)))}"
+            f"node {self.node_id} is not in the cluster", f"known nodes: {', '.join(map(str, sorted(known)))}"
         )
 
     def _broker(self, snapshot: Snapshot) -> State:
@@ -125,7 +125,8 @@ class Decommission(NamedTuple):
         mine = held_by(self.node_id, snapshot, moving)
         if mine and not self.drain:
             raise Declined(
-                f"node {self.node_id} holds {summary(mine)}", "add --drain to move them to the brokers that stay first"
+                f"node {self.node_id} holds {summary(mine)}",
+                "add --drain to move the replicas to the remaining brokers first",
             )
         targets = MoveGoal(drain=(self.node_id,)).targets(snapshot)[0] if mine else []
         plan = schedule(targets, snapshot, self.pace).plan("", self._sentence)
@@ -134,7 +135,7 @@ class Decommission(NamedTuple):
     def _sentence(self, wave: Wave) -> str:
         others = sorted({broker for move in wave for broker in move.after})
         what = f"{counted(len(wave), 'replica')} of {counted(len({move.place[0] for move in wave}), 'topic')}"
-        return f"move {what} from node {self.node_id} to the others ({', '.join(map(str, others))})"
+        return f"move {what} from node {self.node_id} to other brokers ({', '.join(map(str, others))})"
 
     def _voteless(self, snapshot: Snapshot) -> _Part:
         known = self._vote(snapshot)
@@ -165,7 +166,7 @@ class Decommission(NamedTuple):
             before = {"host": broker["host"], "port": broker["port"]}
             parts.append(_Part((Change(_broker(self.node_id), before, None),), (step,)))
         if self.here is not None and own is not None:
-            sentence = f"set {self.here.log_dir} aside"
+            sentence = f"set {self.here.log_dir} aside by renaming it"
             step = Step("node.set-aside", sentence, self._arguments(), Risk.SAFE, (self._directory,))
             parts.append(_Part((Change(self._directory, {"in_use": True}, {"in_use": False}),), (step,)))
         return tuple(parts)
@@ -193,14 +194,17 @@ class Decommission(NamedTuple):
         quorum = snapshot.states.get(QUORUM) or {"voters": {}}
         if str(self.node_id) in quorum["voters"] and successor(quorum, self.node_id, snapshot.brokers) is None:
             place = local_nodes.data_flag(Path(self.here.folder)) if self.here else ""
-            more = f"`logctl node join --voter{place}` adds another"
+            more = f"run `logctl node join --voter{place}` to add a voter"
             found = tuple(f"{one}; {more}" for one in tolerance(len(quorum["voters"]) - 1))
         if self._broker(snapshot) is None and held_by(self.node_id, snapshot, {}):
-            reason = "the cluster does not list it, and Apache Kafka lists stopped brokers only since 4.0"
+            reason = "the cluster does not list the broker (Apache Kafka lists stopped brokers since 4.0)"
             found = (*found, f"broker {self.node_id} is not unregistered: {reason}")
         if self._elsewhere(snapshot):
             host = snapshot.brokers[self.node_id].address.host
-            stop = f"node {self.node_id} runs on {host} and is not stopped from here: stop it there, then repeat this"
+            stop = (
+                f"node {self.node_id} runs on {host} and cannot be stopped from here: stop it there, then repeat the "
+                "command"
+            )
             found = (*found, stop)
         return found
 
@@ -208,13 +212,13 @@ class Decommission(NamedTuple):
         if self.only_drain:
             return f"node {self.node_id} holds no replicas"
         if snapshot.uses_zookeeper:
-            state = "stop it now" if self.node_id in snapshot.brokers else "it is not among the brokers"
+            state = "stop the broker now" if self.node_id in snapshot.brokers else "the broker is not running"
             return f"broker {self.node_id} holds no replicas, and with ZooKeeper nothing needs unregistering: {state}"
         host = snapshot.brokers[self.node_id].address.host
         raise Declined(
-            f"node {self.node_id} holds nothing any more, but it runs on {host}, where it cannot be stopped from here",
-            f"stop it there; then `logctl node decommission {self.node_id}` unregisters it"
-            + ("" if self.here else ", or name its data folder with --data if it lies on this machine"),
+            f"node {self.node_id} holds no replicas, but runs on {host} and cannot be stopped from here",
+            f"stop the node on its host, then run `logctl node decommission {self.node_id}` to unregister it"
+            + ("" if self.here else "; if the node is on this machine, name its data folder with --data"),
         )
 
 
@@ -254,7 +258,10 @@ def stop_node(
     _refuse_another_node(cluster, Path(log_dir), node_id)
     node = local_nodes.describe(Path(log_dir))
     if node.pid is not None and node.pid <= 0:
-        raise Declined(f"node {node_id} is locked by a process that cannot be seen from here", "stop it where it runs")
+        raise Declined(
+            f"node {node_id} is locked by a process that cannot be seen from here",
+            "stop the node on the host or in the container where it runs",
+        )
     if node.is_running:
         local_nodes.stop(node, deadline.left_s)
         _wait_for_the_process(node, deadline)
@@ -266,7 +273,9 @@ def _wait_for_the_process(node: local_nodes.LocalNode, deadline: Deadline) -> No
     backoff = Backoff()
     while local_nodes.describe(Path(node.log_dir)).is_running:
         if deadline.expired:
-            raise DeadlineExceeded(f"node {node.node_id} (process {node.pid}) is still ending", "repeat the command")
+            raise DeadlineExceeded(
+                f"node {node.node_id} (process {node.pid}) is still shutting down", "repeat the command"
+            )
         backoff.pause(deadline)
 
 
@@ -285,7 +294,7 @@ def forget_broker(
     backoff = Backoff()
     while node_id in cluster.refresh(deadline).brokers:
         if deadline.expired:
-            raise DeadlineExceeded(f"broker {node_id} is still alive", "stop it, and try again")
+            raise DeadlineExceeded(f"broker {node_id} is still running", "stop the broker, and try again")
         backoff.pause(deadline)
     response = cluster.ask(UnregisterBrokerRequest(broker_id=node_id), deadline)
     code = response.error_code
@@ -302,7 +311,11 @@ def set_aside(
     if dry:
         return {}
     if local_nodes.describe(log_dir).is_running:
-        return {_directory(str(log_dir)): OperationFailed(f"node {node_id} runs again", "stop it, and try again")}
+        return {
+            _directory(str(log_dir)): OperationFailed(
+                f"node {node_id} is running again", "stop the node, and try again"
+            )
+        }
     _refuse_another_node(cluster, log_dir, node_id)
     local_cluster.forget(folder, node_id)
     local_cluster.set_aside(log_dir)
@@ -314,7 +327,8 @@ def _refuse_another_node(cluster: Cluster, log_dir: Path, node_id: int) -> None:
     found = local_cluster.identity_of(log_dir)
     if found is not None and found != {"cluster_id": cluster.cluster_id, "node_id": node_id}:
         raise OperationFailed(
-            f"{log_dir} belongs to node {found['node_id']} of cluster {found['cluster_id']}", "it was left as it is"
+            f"{log_dir} belongs to node {found['node_id']} of cluster {found['cluster_id']}",
+            "the directory was not changed; plan the decommission again",
         )
 
 
@@ -323,8 +337,8 @@ def _refuse_while_it_holds(cluster: Cluster, node_id: int, deadline: Deadline) -
     mine = held_by(node_id, now, {})
     if mine:
         raise Declined(
-            f"node {node_id} was given replicas meanwhile: {summary(mine)}",
-            f"move them too: `logctl node decommission {node_id} --drain`",
+            f"node {node_id} was assigned new replicas during the decommission: {summary(mine)}",
+            f"run `logctl node decommission {node_id} --drain` to move the new replicas",
         )
 
 

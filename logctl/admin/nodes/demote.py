@@ -30,14 +30,14 @@ class DemoteNode(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.node_id, snapshot)
-        title = f"let others lead the partitions of broker {self.node_id}"
+        title = f"move partition leadership away from broker {self.node_id}"
         mine = [one for one in every_partition(snapshot, snapshot.states.get(MOVES) or {}) if self._is_first(one)]
         stuck = [one for one in mine if not self._others(one.partition)]
-        told = f"{counted(len(stuck), 'partition')} without another replica in sync stay led by it"
+        told = f"the broker stays the leader of {counted(len(stuck), 'partition')} without another in-sync replica"
         warnings = (told,) if stuck else ()
         moved = {one.place: TargetReplicas(one.place, self._order(one)) for one in mine if one not in stuck}
         if not moved:
-            note = f"broker {self.node_id} leads no partition that another could lead"
+            note = f"broker {self.node_id} leads no partition that another broker could lead"
             return Plan(title, (), (), (note,), warnings, snapshot.cluster_id)
         return reordered_and_elected(title, list(moved.values()), snapshot)._replace(warnings=warnings)
 

@@ -84,7 +84,9 @@ def levels_of_release(release: str) -> dict[str, int]:
     of_metadata = [number for number, name in enumerate(_LEVELS, 1) if found and name.startswith(wanted)]
     if found is None or not of_metadata:
         known = f"{_LEVELS[0].partition('-')[0]} to {_LEVELS[-1].partition('-')[0]}"
-        raise UsageError(f"logctl has no feature levels of release {release}", f"it has those of {known}")
+        raise UsageError(
+            f"logctl does not know the feature levels of release {release}", f"choose a Kafka release from {known}"
+        )
     place = int(found[1]), int(found[2])
     others = {
         name: max((level for since, level in levels.items() if since <= place), default=0)
@@ -151,11 +153,11 @@ def levels_wanted(levels: Mapping[str, str], release: str | None) -> dict[str, i
     """Feature -> level, one by one or as a release has them. Raises UsageError."""
     if release is not None:
         if levels:
-            raise UsageError("levels are given by --release or one by one, not both")
+            raise UsageError("give either --release or FEATURE=LEVEL arguments, not both")
         return levels_of_release(release)
     for name, level in levels.items():
         if name != METADATA_VERSION and not level.isdecimal():
-            raise UsageError(f"{name}={level}: the level is a number")
+            raise UsageError(f"{name}={level}: the feature level must be a number")
     return {name: metadata_level(level) if name == METADATA_VERSION else int(level) for name, level in levels.items()}
 
 
@@ -170,10 +172,10 @@ class ChangeFeatures(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if not self.levels:
-            raise UsageError("no feature was named", "`logctl cluster features` shows them")
+            raise UsageError("no feature was named", "run `logctl cluster features` to list the features")
         for name, level in self.levels.items():
             if not 0 <= level <= 32767:
-                raise UsageError(f"{name}={level}: a level must be 0 or more")
+                raise UsageError(f"{name}={level}: the feature level must be from 0 to 32767")
 
     def wants(self) -> Wants:
         return Wants(looks=tuple(Resource("feature", name) for name in self.levels))
@@ -190,7 +192,9 @@ class ChangeFeatures(NamedTuple):
             if state is not None and self._concerns(name, state, level, notes):
                 changes.append(Change(resource, {"level": state["level"]}, {"level": level}))
             elif state is None and not self.as_far:
-                raise OperationFailed(f"this cluster has no feature {name}", "see `logctl cluster features`")
+                raise OperationFailed(
+                    f"this cluster has no feature {name}", "run `logctl cluster features` to list the features"
+                )
         verb = "raise" if self.how == RAISE else "lower"
         title = f"{verb} feature levels"
         if not changes:
@@ -202,7 +206,7 @@ class ChangeFeatures(NamedTuple):
         """Is there something to do for the feature? Raises OperationFailed where it cannot be done."""
         now = state["level"]
         if now == level:
-            notes.append(f"{name} is at level {level_text(name, level)} already")
+            notes.append(f"{name} is already at level {level_text(name, level)}")
             return False
         if (now > level) == (self.how == RAISE):
             if self.as_far:
@@ -210,7 +214,7 @@ class ChangeFeatures(NamedTuple):
             other = "feature-downgrade" if self.how == RAISE else "feature-upgrade"
             raise OperationFailed(
                 f"{name} is at level {level_text(name, now)}, which is {'above' if now > level else 'below'} {level}",
-                f"use `logctl cluster {other}` if that is meant",
+                f"run `logctl cluster {other}` instead",
             )
         _check_range(name, state, level)
         return True
@@ -239,15 +243,22 @@ class ChangeFeatures(NamedTuple):
         if self.how == RAISE and METADATA_VERSION in names:
             return ("once metadata.version is raised, older brokers cannot join, and it may not be lowered again",)
         if self.how == LOWER_EVEN_SO:
-            return ("what the lower level cannot keep will be lost",)
+            return ("metadata that the lower feature level cannot represent will be lost",)
         return ()
 
 
 def _check_range(name: str, state: Mapping[str, Any], level: int) -> None:
     lowest, highest = state["lowest"], state["highest"]
     if level and (lowest is None or not lowest <= level <= highest):
-        can = "the brokers have no level in common" if lowest is None else f"the brokers can run {lowest} to {highest}"
-        raise OperationFailed(f"{name} cannot be at level {level}: {can}", "upgrade the brokers that cannot first")
+        can = (
+            "the brokers have no level in common"
+            if lowest is None
+            else f"the brokers support levels {lowest} to {highest}"
+        )
+        raise OperationFailed(
+            f"{name} cannot be at level {level}: {can}",
+            "choose a supported feature level, or upgrade the brokers first",
+        )
 
 
 def _levels(levels: Mapping[str, int]) -> str:

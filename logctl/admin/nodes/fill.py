@@ -37,7 +37,11 @@ class FillNode(NamedTuple):
         title = f"give broker {self.node_id} its share of the replicas"
         wanted = shares(self.node_id, snapshot)
         if not wanted:
-            return Plan(title, notes=(f"broker {self.node_id} has its share",), cluster_id=snapshot.cluster_id)
+            return Plan(
+                title,
+                notes=(f"broker {self.node_id} already has its share of the replicas",),
+                cluster_id=snapshot.cluster_id,
+            )
         return MovePartitions({}, listed=tuple(wanted), pace=self.pace).plan(snapshot)._replace(title=title)
 
 

@@ -187,7 +187,7 @@ def _with_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clus
     timeout_ms = max(1, int(deadline.left_s * 1000))
     response = cluster.ask(ListPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=None), deadline)
     if response.error_code:
-        raise refusal("moves under way", response.error_code, response.error_message)
+        raise refusal("running reassignments", response.error_code, response.error_message)
     moves = {
         (topic.name, one.partition_index): ReassignmentProgress(
             tuple(one.adding_replicas), tuple(one.removing_replicas)

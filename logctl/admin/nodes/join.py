@@ -45,10 +45,10 @@ class JoinInfo(NamedTuple):
     def refuse_taken(self, node_id: int) -> None:
         """Raises Declined for an id that a living broker or a voter has. That of a broker that has gone may be taken
         over: its replicas are copied to the new directory."""
-        use = "a voter" if node_id in self.voters else "a broker that is alive" if node_id in self.alive else ""
+        use = "a voter" if node_id in self.voters else "a running broker" if node_id in self.alive else ""
         if use:
             raise Declined(
-                f"node {node_id} is {use} of this cluster", f"leave out --node-id, or take a free one: {self.free_id()}"
+                f"node {node_id} is {use} of this cluster", f"omit --node-id, or use the free id {self.free_id()}"
             )
 
     def refuse_unable(self, supported: Mapping[str, tuple[int, int]]) -> None:
@@ -59,14 +59,14 @@ class JoinInfo(NamedTuple):
             if not lowest <= level <= highest:
                 raise Declined(
                     f"this cluster runs {name} at level {level_text(name, level)}, and a node of the bundled engine "
-                    + (f"can run {lowest} to {highest}" if highest else "cannot run it"),
-                    "it joins clusters of the bundled engine; see `logctl cluster features`",
+                    + (f"supports levels {lowest} to {highest}" if highest else "does not support this feature"),
+                    "join a cluster of the bundled engine; run `logctl cluster features` to list the feature levels",
                 )
 
     def refuse_fixed_voters(self) -> None:
         """Raises OperationFailed if no voter can be added."""
         if self.kraft_version < 1:
-            how = "`logctl cluster feature-upgrade kraft.version=1` changes that; or join without --voter"
+            how = "run `logctl cluster feature-upgrade kraft.version=1` to allow new voters, or join without --voter"
             raise OperationFailed(
                 "the voters of this cluster are fixed by controller.quorum.voters (kraft.version 0)",
                 how if self.kraft_highest >= 1 else "join without --voter",
@@ -78,13 +78,15 @@ def ask_to_join(cluster: Cluster, deadline: Deadline) -> JoinInfo:
     metadata = cluster.refresh(deadline)
     quorum = describe_quorum(cluster, deadline)
     if quorum.leader_id is None:
-        raise OperationFailed("the quorum has no leader now: no node can join", "see `logctl cluster quorum`")
+        raise OperationFailed(
+            "the quorum has no leader now: no node can join", "run `logctl cluster quorum` to check the voters"
+        )
     texts = [quorum.addresses.get(one.node_id, "") for one in quorum.voters]
     listeners = [parse_listener(text) for listed in texts for text in listed.split(", ") if text]
     if not listeners or metadata.cluster_id is None:
         raise OperationFailed(
             "this cluster does not report the addresses of its voters",
-            "join it with settings of your own, `logctl node start --config FILE`",
+            "write a settings file for the node, and run `logctl node start --config FILE`",
         )
     try:
         fenced = frozenset(fenced_brokers(cluster, deadline))
@@ -113,12 +115,13 @@ def wait_until_in(cluster: Cluster, node_id: int, deadline: Deadline) -> None:
             why = _why_not_in(cluster, node_id, deadline)
         except LogctlError as failure:
             if not deadline.expired:
-                why = f"its state cannot be read: {failure.message}"
+                why = f"could not be checked ({failure.message})"
         if not why:
             return
         if deadline.expired:
             raise DeadlineExceeded(
-                f"node {node_id} {why} after {deadline.timeout_s:g} s", "look at its log; repeat the command to go on"
+                f"node {node_id} {why} after {deadline.timeout_s:g} s",
+                "check the node's log, then repeat the command to continue",
             )
         backoff.pause(deadline)
 

@@ -18,26 +18,26 @@ if TYPE_CHECKING:
 class ListedNode(TypedDict):
     name: Annotated[str, "'node-1'"]
     id: int
-    host: Annotated[str | None, "null: the cluster does not report it"]
+    host: Annotated[str | None, "the node's host name or IP address; null: not reported"]
     port: int | None
     rack: str | None
-    roles: Annotated[list[str], "'broker', 'controller'"]
-    controller: Annotated[bool | None, "is it the active controller? null: the cluster does not report it"]
-    fenced: Annotated[bool | None, "registered and not serving; null: the cluster does not report it"]
-    leaders: Annotated[int, "partitions that it leads"]
+    roles: Annotated[list[str], "the node's roles: 'broker', 'controller' or both"]
+    controller: Annotated[bool | None, "whether the node is the active controller; null: not reported"]
+    fenced: Annotated[bool | None, "whether the broker is fenced (registered but not serving); null: not reported"]
+    leaders: Annotated[int, "number of partitions that the node leads"]
     replicas: int
-    size_bytes: Annotated[int | None, "what its replicas take on disk; null: not reported"]
-    release: Annotated[str | None, "the newest metadata.version it can run"]
+    size_bytes: Annotated[int | None, "disk space used by the node's replicas; null: not reported"]
+    release: Annotated[str | None, "the newest metadata.version that the node supports"]
 
 
 class NodeDirectory(TypedDict):
     path: str
-    error: Annotated[str | None, "Kafka's name of what is wrong with it"]
-    size_bytes: Annotated[int, "what its replicas take"]
-    total_bytes: Annotated[int | None, "of its volume; null: not reported"]
-    usable_bytes: Annotated[int | None, "free on its volume; null: not reported"]
+    error: Annotated[str | None, "Kafka's error name if the log directory is offline"]
+    size_bytes: Annotated[int, "disk space used by the replicas in the log directory"]
+    total_bytes: Annotated[int | None, "size of the log directory's volume; null: not reported"]
+    usable_bytes: Annotated[int | None, "free space on the log directory's volume; null: not reported"]
     replicas: int
-    cordoned: Annotated[bool, "takes no new replicas"]
+    cordoned: Annotated[bool, "whether the log directory is closed to new replicas"]
 
 
 class Level(TypedDict):
@@ -46,9 +46,9 @@ class Level(TypedDict):
 
 
 class DescribedNode(ListedNode):
-    quorum_lag_records: Annotated[int | None, "what its metadata log lacks; null: not reported"]
+    quorum_lag_records: Annotated[int | None, "metadata records that the node is behind; null: not reported"]
     quorum_lag_ms: int | None
-    features: Annotated[dict[str, Level] | None, "levels it can run; null: not reported"]
+    features: Annotated[dict[str, Level] | None, "the feature levels that the node supports; null: not reported"]
     log_dirs: list[NodeDirectory]
 
 

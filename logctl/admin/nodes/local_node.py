@@ -34,7 +34,8 @@ class DecommissionHere(NamedTuple):
                 return self.operation._replace(here=LocalNodeFolder(node.log_dir, str(folder)))
         if self.data is not None and nodes and all(node.cluster_id != cluster_id for node in nodes):
             raise UsageError(
-                f"the nodes in {folder} are of cluster {nodes[0].cluster_id}, and this is {cluster_id}",
+                f"the nodes in {folder} belong to cluster {nodes[0].cluster_id}, not to the connected cluster "
+                f"{cluster_id}",
                 "name the cluster with -b, or the folder with --data",
             )
         return self.operation

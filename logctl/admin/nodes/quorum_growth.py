@@ -55,6 +55,6 @@ class GrowQuorum(NamedTuple):
             change, step = addition(one.node_id, one.directory_id, one.listeners)
             changes.append(change)
             steps.append(step)
-        title = "let more nodes vote in the quorum"
-        notes = () if steps else ("the quorum has its voters",)
+        title = "add voters to the metadata quorum"
+        notes = () if steps else ("no voter needs to be added to the metadata quorum",)
         return Plan(title, tuple(changes), tuple(steps), notes, (), snapshot.cluster_id, self.wants())

@@ -53,7 +53,7 @@ class RestartRequest(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if bool(self.node_ids) == self.rolling:
-            raise UsageError("say which nodes: their ids, or --rolling for all, one of the two")
+            raise UsageError("give either the ids of the nodes to restart, or --rolling for all nodes")
 
     def resolve(self, session: Session) -> RestartNodes:
         """Raises UsageError for a node that does not run on this machine."""
@@ -65,10 +65,12 @@ class RestartRequest(NamedTuple):
             if node_id not in here:
                 raise UsageError(
                     f"there is no node {node_id} of this cluster in {folder}",
-                    "name its data folder with --data; nodes of other machines are restarted there",
+                    "name the node's data folder with --data; restart a remote node on its own machine",
                 )
         if not wanted:
-            raise UsageError(f"there is no node of this cluster in {folder}", "name its data folder with --data")
+            raise UsageError(
+                f"there is no node of this cluster in {folder}", "name the cluster's data folder with --data"
+            )
         node_identity.check_running_nodes(folder, start_options.load(folder).settings)
         last = _controller(session.cluster, session.deadline, metadata.controller_id)
         nodes = sorted((here[node_id] for node_id in dict.fromkeys(wanted)), key=lambda one: one.node_id == last)
@@ -107,7 +109,8 @@ class RestartNodes(NamedTuple):
         sentences = tuple(f"while node {node} restarts, {text}" for node, found in blocked.items() for text in found)
         if sentences and not self.blocking:
             raise Declined(
-                "; ".join(sentences), "give these topics more replicas, or accept that with --blocking"
+                "; ".join(sentences),
+                "add replicas to the affected topics, or add --blocking to accept the interruption",
             )
         ids = ", ".join(str(node.node_id) for node in self.nodes)
         title = f"restart node{'s' if len(self.nodes) > 1 else ''} {ids}"
@@ -208,9 +211,11 @@ def start_node(folder: Path, node_id: int, timeout_s: float) -> None:
     command = [sys.executable, "-P", "-m", "logctl", *words]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     if done.returncode:
-        lines = done.stderr.strip().splitlines() or ["it gave no reason"]
+        lines = done.stderr.strip().splitlines() or ["the node printed no error"]
         reason = next((line for line in lines if line.startswith("error: ")), lines[-1]).removeprefix("error: ")
-        raise OperationFailed(f"node {node_id} does not start again: {reason}", f"see {folder / f'node-{node_id}.log'}")
+        raise OperationFailed(
+            f"node {node_id} failed to restart: {reason}", f"see the node's log, {folder / f'node-{node_id}.log'}"
+        )
 
 
 def _partitions(cluster: Cluster, node_id: int, deadline: Deadline, *, in_sync: bool = True) -> set[tuple[str, int]]:
@@ -250,8 +255,8 @@ def _until_in_sync(
 def _not_back(node_id: int, error: LogctlError | None) -> DeadlineExceeded:
     why = "" if error is None else f": {error.message}"
     return DeadlineExceeded(
-        f"node {node_id} runs again, but its replicas are not in sync yet{why}",
-        "see `logctl partition list --under-replicated`; no other node was stopped",
+        f"node {node_id} has restarted, but its replicas are not in sync yet{why}",
+        "run `logctl partition list --under-replicated` to check the replicas; no other node was stopped",
     )
 
 

@@ -23,10 +23,10 @@ def voter_to_add(node: int | None, listeners: Sequence[str], config: str | None,
     """Given values take precedence over the settings file `config`. Raises UsageError."""
     settings = VoterSettings() if config is None else read_settings(config)
     if node is not None and settings.node_id not in (None, node):
-        raise UsageError(f"{config} is that of node {settings.node_id}, not of node {node}")
+        raise UsageError(f"{config} configures node {settings.node_id}, not node {node}")
     node_id = settings.node_id if node is None else node
     if node_id is None:
-        raise UsageError("no node was named", "name its id, or its server.properties with --config")
+        raise UsageError("no node was named", "give the node's id, or its server.properties with --config")
     return AddVoter(node_id, tuple(listeners or settings.listeners), directory_id or settings.directory_id)
 
 
@@ -44,7 +44,10 @@ def read_settings(config: str) -> VoterSettings:
         if found:
             directories = [one for name in _DIRECTORIES for one in _items(pairs.get(name, ""))]
             return VoterSettings(int(node_id), found, _directory_id(Path(directories[0])) if directories else None)
-    raise UsageError(f"{config} names no listener of controller.listener.names", "only a controller can vote")
+    raise UsageError(
+        f"{config} has no listener that is named in controller.listener.names",
+        "give a controller's server.properties: only controllers can be voters",
+    )
 
 
 def _items(text: str) -> list[str]:

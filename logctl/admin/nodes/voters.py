@@ -35,8 +35,8 @@ KRAFT_VERSION: Final = Resource("feature", "kraft.version")
 QUORUM: Final = Resource("quorum", "metadata")
 ALIVE_MS: Final = 10_000
 """A voter that has not been caught up for longer than this counts as gone."""
-_LOOK: Final = "`logctl cluster quorum -o wide` shows voters and observers"
-_UPGRADE: Final = "`logctl cluster feature-upgrade kraft.version=1` has them kept in the metadata log instead"
+_LOOK: Final = "run `logctl cluster quorum -o wide` to list the voters and observers"
+_UPGRADE: Final = "run `logctl cluster feature-upgrade kraft.version=1` to allow adding and removing voters"
 
 
 def voter(node_id: int) -> Resource:
@@ -55,7 +55,7 @@ class AddVoter(NamedTuple):
         """Raises UsageError."""
         if not self.listeners:
             raise UsageError(
-                f"no address was given at which other voters reach node {self.node_id}",
+                f"no controller listener was given for node {self.node_id}",
                 "give --config with the node's server.properties, or --listener CONTROLLER://HOST:PORT",
             )
         for text in self.listeners:
@@ -72,11 +72,11 @@ class AddVoter(NamedTuple):
         title = f"add node {self.node_id} to the voters"
         quorum, known = snapshot.states[QUORUM] or {}, snapshot.states[voter(self.node_id)]
         if known is not None and self._is_meant(known, quorum):
-            return Plan(title, notes=(f"node {self.node_id} has a vote already",), cluster_id=snapshot.cluster_id)
+            return Plan(title, notes=(f"node {self.node_id} is already a voter",), cluster_id=snapshot.cluster_id)
         if known is not None:
             raise OperationFailed(
-                f"node {self.node_id} votes with another directory, {known['directory_id']}",
-                f"take that vote away first: `logctl cluster quorum-remove {self.node_id}`",
+                f"node {self.node_id} is already a voter with another directory id, {known['directory_id']}",
+                f"remove the old voter first: `logctl cluster quorum-remove {self.node_id}`",
             )
         follower = self._follower(quorum)
         change, step = addition(self.node_id, follower["directory_id"], self.listeners)
@@ -101,16 +101,19 @@ class AddVoter(NamedTuple):
             return alive[0]  # type: ignore[no-any-return]  # a plain value of a snapshot
         if len(alive) > 1:
             named = ", ".join(str(one["directory_id"]) for one in alive)
-            raise OperationFailed(f"node {self.node_id} follows with several directories: {named}", "name one of them")
+            raise OperationFailed(
+                f"node {self.node_id} is a quorum observer with several directory ids: {named}",
+                "choose the directory with --directory-id",
+            )
         if found and not alive:
             raise OperationFailed(
-                f"node {self.node_id} has not been level with the leader for {ALIVE_MS // 1000} s",
-                "start it, wait until it has caught up, and try again",
+                f"node {self.node_id} has not caught up with the quorum leader in the last {ALIVE_MS // 1000} s",
+                "start the node, wait until it has caught up, and try again",
             )
         raise OperationFailed(
             f"node {self.node_id} does not follow the metadata log"
             + (f" with directory {self.directory_id}" if self.directory_id else ""),
-            f"start it with controller.quorum.bootstrap.servers; {_LOOK}",
+            f"start the node with controller.quorum.bootstrap.servers; {_LOOK}",
         )
 
 
@@ -145,8 +148,8 @@ class RemoveVoter(NamedTuple):
 
     def _has_none(self, known: State) -> str:
         if known is None:
-            return f"node {self.node_id} has no vote"
-        return f"node {self.node_id} does not vote with that directory, but with {known['directory_id']}"
+            return f"node {self.node_id} is not a voter"
+        return f"voter {self.node_id} has directory id {known['directory_id']}, not the given id"
 
 
 def addition(node_id: int, directory_id: str, listeners: Sequence[str]) -> tuple[Change, Step]:
@@ -176,7 +179,7 @@ def refuse_fixed_voters(snapshot: Snapshot) -> None:
         able = feature is not None and (feature["highest"] or 0) >= 1
         raise OperationFailed(
             "the voters of this cluster are fixed by controller.quorum.voters (kraft.version 0)",
-            _UPGRADE if able else "its nodes must run kraft.version 1 for that: upgrade them first",
+            _UPGRADE if able else "first upgrade the nodes to a release that supports kraft.version 1",
         )
 
 
@@ -188,14 +191,14 @@ def refuse_minority(quorum: Mapping[str, Any], node_id: int) -> None:
     rest = {name: one for name, one in quorum["voters"].items() if name != str(node_id)}
     alive = sorted(int(name) for name, one in rest.items() if one["alive"])
     if not rest:
-        raise Declined(f"node {node_id} is the only voter: without it the cluster could not change anything any more")
+        raise Declined(f"node {node_id} is the only voter, and the metadata quorum needs at least one")
     needed = len(rest) // 2 + 1
     if len(alive) < needed:
         gone = ", ".join(sorted(rest.keys() - set(map(str, alive))))
         raise Declined(
-            f"without node {node_id} the quorum would have {len(rest)} voters, of which {needed} must be alive,"
-            f" and {len(alive)} are: {gone} did not keep up",
-            f"start node {gone} first, or take its vote away instead",
+            f"without node {node_id} the quorum would lose its majority: it needs {needed} of {len(rest)} voters "
+            f"alive and has {len(alive)}; down or lagging: {gone}",
+            f"start node {gone} first, or remove that voter instead",
         )
 
 
@@ -228,10 +231,10 @@ def tolerance(voters: int) -> tuple[str, ...]:
     """What an unusual number of voters means."""
     may_fail = (voters - 1) // 2
     if voters == 1:
-        return ("one voter is left: while it is away nothing can be changed",)
+        return ("one voter is left: while that voter is down, the cluster's metadata cannot change",)
     if voters % 2 == 0:
-        fewer = "none of them may" if may_fail == 0 else f"{may_fail} of them may"
-        return (f"of {voters} voters {voters // 2 + 1} must be alive: {fewer} fail, no more than of {voters - 1}",)
+        fewer = "no voter may" if may_fail == 0 else f"{may_fail} may"
+        return (f"the quorum needs {voters // 2 + 1} of {voters} voters: {fewer} fail, the same as with {voters - 1}",)
     return ()
 
 
@@ -243,7 +246,10 @@ def parse_listener(text: str) -> tuple[str, str, int]:
     name, scheme, rest = text.partition("://")
     host, _, port = rest.rpartition(":")
     if not (scheme and name and host and port.isascii() and port.isdigit() and 0 < int(port) < 65536):
-        raise UsageError(f"{text!r} is not NAME://HOST:PORT", "for example CONTROLLER://10.0.0.4:9093")
+        raise UsageError(
+            f"listener {text!r} is not in the form NAME://HOST:PORT",
+            "write a listener such as CONTROLLER://10.0.0.4:9093",
+        )
     return name, host.strip("[]"), int(port)
 
 

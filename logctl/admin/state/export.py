@@ -44,7 +44,7 @@ def export_state(
         except (NotOffered, OperationFailed) as error:
             if not as_far_as_offered or not _lacking(error):
                 raise
-            left_out.append(f"{kind} are left out: {error.message}")
+            left_out.append(f"{kind} are not exported: {error.message}")
     if failures and not any(found.values()):
         raise next(iter(failures.values()))
     scopes = {kind: _scope_document(patterns) for kind in found if (patterns := scope.of(kind)) is not None}

@@ -206,18 +206,18 @@ def _refuse_conflicts(declared: Declared) -> None:
             twice = f"declared twice; first in {before.where}"
             if before.owner != item.owner:
                 twice = f"claimed by two owners: {before.owner} ({before.where}) and {item.owner}"
-            raise UsageError(f"{item.where}: {item} is {twice}", "leave it to one of them")
+            raise UsageError(f"{item.where}: {item} is {twice}", "keep only one of the declarations")
         thing, owner = thing_of(item.wanted), owners[item.owner]
         if owner.limits(item.kind) and not owner.covers(item.kind, thing):
             raise UsageError(
                 f"{item.where}: {item} is outside the scope of its owner {item.owner}",
-                f"extend scope.{item.kind}, or leave it to its owner",
+                f"extend scope.{item.kind}, or move the declaration to another owner's file",
             )
         for other in declared.claimants(item.kind, thing):
             if other != item.owner:
                 raise UsageError(
                     f"{item.where}: {item} is claimed by two owners: {item.owner}, and {other} whose scope covers it",
-                    f"narrow scope.{item.kind} of {other}, or leave it to {other}",
+                    f"narrow scope.{item.kind} of {other}, or move the declaration to {other}",
                 )
 
 
@@ -236,7 +236,7 @@ def _rule_pattern(value: Value) -> RulePattern:
         return RulePattern(value.text())
     fields = value.fields(RulePattern._fields)
     if not fields:
-        raise value.wrong("an empty pattern", "'*' means every ACL")
+        raise value.wrong("the ACL pattern is empty", "write '*' to match every ACL")
     return RulePattern(**{name: one.text() for name, one in fields.items()})
 
 
@@ -266,7 +266,7 @@ def _rules(value: Value) -> list[Rule]:
     fields = value.fields((*Rule._fields, "name"), required=("principal", "resource_type", "operation"))
     kind = _word(fields["resource_type"], "resource type")
     if kind != "cluster" and "resource_name" not in fields:
-        raise value.wrong("resource_name is missing", "'*' means every one")
+        raise value.wrong("resource_name is missing", "give a resource name, or '*' for any name")
     name = fields["resource_name"].text() if "resource_name" in fields else CLUSTER_NAME
     pattern = _word(fields["pattern_type"], "pattern type") if "pattern_type" in fields else None
     if pattern is None:
@@ -357,6 +357,6 @@ def read_quotas(path: str) -> list[Quota]:
 def _entries(path: str, kind: str) -> Iterator[Value]:
     documents = read_documents(path)
     if not documents:
-        raise UsageError(f"{path}: the file is empty", f"it needs a list `{kind}`")
+        raise UsageError(f"{path}: the file is empty", f"add a list `{kind}` to the file")
     for document in documents:
         yield from document.fields((*_FIELDS, *_OF_A_LISTING), required=(kind,))[kind].each()

@@ -27,7 +27,7 @@ class ImportAclFile(NamedTuple):
         """Raises UsageError for a file that cannot be read or holds no ACLs."""
         rules = read_acls(self.path)
         if not rules:
-            raise UsageError(f"{self.path}: there are no ACLs in it")
+            raise UsageError(f"{self.path}: the file contains no ACLs")
         grant = Grant(tuple(rules))
         grant.check()
         return grant

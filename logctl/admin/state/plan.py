@@ -108,11 +108,11 @@ class ApplyState(NamedTuple):
             f"apply the state of {', '.join(owner.name for owner in self.declared.owners)}",
             _one_for_each(change for plan in plans for change in plan.changes),
             steps,
-            () if steps else ("everything is as declared",),
+            () if steps else ("the cluster already matches the declared state",),
             (
                 *(warning for part in parts for warning in part.warnings),
                 *dict.fromkeys(warning for plan in plans for warning in plan.warnings),
-                *(f"{sentence} is not declared; --delete would take it away" for sentence in undeclared),
+                *(f"{sentence} is not declared; --delete would remove it" for sentence in undeclared),
             ),
             snapshot.cluster_id,
             merged([plan.wants._replace(settings=(), configs=True) for plan in plans]),
@@ -177,7 +177,7 @@ def _topics(declared: Declared, snapshot: Snapshot) -> KindPlan:
             counts = wanted.partitions, wanted.replication_factor
             part.given.append(CreateTopic(wanted.name, *counts, wanted.configs or {}).plan(snapshot))
         elif topic.internal:
-            part.refused.append(f"{where}: topic {topic.name} is the cluster's own")
+            part.refused.append(f"{where}: topic {topic.name} is an internal topic and cannot be declared")
         else:
             part.refused.extend(_impossible(wanted, topic, where))
             _compare_topic(part, wanted, topic, snapshot)
@@ -192,7 +192,9 @@ def _without_moves(wanted: DeclaredTopic, where: str, part: KindPlan) -> Declare
     """The declaration without settings of a reassignment, which older exports hold."""
     for name in OF_A_MOVE:
         if name in (wanted.configs or {}):
-            part.warnings.append(f"{where}: {name} belongs to a reassignment and is not applied; leave it out")
+            part.warnings.append(
+                f"{where}: {name} belongs to a reassignment and is not applied; remove it from the file"
+            )
     if wanted.configs is None:
         return wanted
     return wanted._replace(configs={name: text for name, text in wanted.configs.items() if name not in OF_A_MOVE})
@@ -218,8 +220,9 @@ def _impossible(wanted: DeclaredTopic, topic: Topic, where: str) -> Iterator[str
         )
     if wanted.replication_factor is not None and wanted.replication_factor != factor:
         yield (
-            f"{where}: topic {topic.name} has replication factor {factor}, not {wanted.replication_factor}: to change "
-            f"that, its partitions have to be reassigned (kafka-reassign-partitions); until then declare {factor}"
+            f"{where}: topic {topic.name} has replication factor {factor}, not {wanted.replication_factor}: run "
+            f"`logctl topic alter {topic.name} --replication-factor {wanted.replication_factor}` first, or declare "
+            f"{factor}"
         )
 
 
@@ -267,7 +270,7 @@ def _undoable(step: Step, have: Mapping[str, str]) -> Step:
     if step.undo is not None:
         return step
     before = {name: have.get(name) for name in step.arguments["changes"]}
-    sentence = f"put {', '.join(before)} of topic {step.arguments['name']} back"
+    sentence = f"restore {', '.join(before)} of topic {step.arguments['name']}"
     return step._replace(undo=Undo(step.action, sentence, {**step.arguments, "changes": before}))
 
 

@@ -28,9 +28,11 @@ class AlterTopic(NamedTuple):
         """Check the arguments without a request to the cluster. Raises UsageError."""
         check_name(self.name)
         if self.total is None and not self.settings:
-            raise UsageError("say what is to change: --partitions, --config or --delete-config")
+            raise UsageError(
+                "no change was specified: give --partitions, --replication-factor, --config or --delete-config"
+            )
         if self.total is None and self.assignment:
-            raise UsageError("--replica-assignment goes with --partitions: it places the new ones")
+            raise UsageError("--replica-assignment places new partitions, so it requires --partitions")
         for operation in self._parts():
             operation.check()
 

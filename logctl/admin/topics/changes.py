@@ -91,7 +91,7 @@ class CreateTopic(NamedTuple):
         change = Change(there, None, self._after())
         back = Undo(
             "topic.delete",
-            f"delete topic {self.name} with every record that was written to it since",
+            f"delete topic {self.name} with every record written since its creation",
             {"name": self.name},
             Risk.DESTRUCTIVE,
         )
@@ -102,15 +102,16 @@ class CreateTopic(NamedTuple):
         """Check the arguments without a request to the cluster. Raises UsageError."""
         check_name(self.name)
         if self.assignment and (self.partitions is not None or self.replication_factor is not None):
-            raise UsageError("an explicit assignment already sets the number of partitions and replicas")
+            raise UsageError("--replica-assignment cannot be combined with --partitions or --replication-factor")
         for what, count in (("partitions", self.partitions), ("replication factor", self.replication_factor)):
             if count is not None and count < 1:
-                raise UsageError(f"{what}: {count} must be 1 or more")
+                raise UsageError(f"{what} must be 1 or more, not {count}")
 
     def _already_there(self, title: str, existing: Topic, snapshot: Snapshot) -> Plan:
         if not self.if_not_exists:
             raise OperationFailed(
-                f"topic {self.name} exists already", "add --if-not-exists to accept that, or choose another name"
+                f"topic {self.name} already exists",
+                "add --if-not-exists to accept an existing topic, or choose another name",
             )
         state = existing.state()
         differences = [
@@ -122,7 +123,7 @@ class CreateTopic(NamedTuple):
             for key, value in self.configs.items()
             if not same_value(key, snapshot.types.get(key, "unknown"), state["configs"].get(key), value)
         ]
-        return Plan(title, (), (), (f"topic {self.name} exists already",), tuple(differences), snapshot.cluster_id)
+        return Plan(title, (), (), (f"topic {self.name} already exists",), tuple(differences), snapshot.cluster_id)
 
     def _after(self) -> dict[str, Any]:
         after: dict[str, Any] = {}
@@ -140,11 +141,11 @@ class CreateTopic(NamedTuple):
 
     def _sentence(self) -> str:
         if self.assignment:
-            return f"create topic {self.name} with {counted(len(self.assignment), 'partition')} placed as given"
-        partitions = "the cluster's default of partitions"
+            return f"create topic {self.name} with {counted(len(self.assignment), 'partition')} on the given brokers"
+        partitions = "the default number of partitions"
         if self.partitions is not None:
             partitions = counted(self.partitions, "partition")
-        factor = "the cluster's replication factor"
+        factor = "the default replication factor"
         if self.replication_factor is not None:
             factor = f"replication factor {self.replication_factor}"
         return f"create topic {self.name} with {partitions} and {factor}"
@@ -160,7 +161,7 @@ class CreateTopic(NamedTuple):
 
     def _warnings(self) -> tuple[str, ...]:
         if "." in self.name and "_" in self.name:
-            return ("a name with both '.' and '_' can collide with another in metrics",)
+            return ("a topic name with both '.' and '_' can collide with another topic in metric names",)
         return ()
 
 
@@ -208,7 +209,7 @@ class AddPartitions(NamedTuple):
         """Check the arguments without a request to the cluster. Raises UsageError."""
         check_name(self.name)
         if self.total < 1:
-            raise UsageError(f"partitions: {self.total} must be 1 or more")
+            raise UsageError(f"partitions must be 1 or more, not {self.total}")
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -220,7 +221,7 @@ class AddPartitions(NamedTuple):
         title = f"add partitions to topic {self.name}"
         have = len(topic.partitions)
         if have == self.total:
-            note = f"topic {self.name} has {counted(have, 'partition')} already"
+            note = f"topic {self.name} already has {counted(have, 'partition')}"
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id)
         self._check_growth(have)
         there = Resource("topic", self.name)
@@ -228,18 +229,19 @@ class AddPartitions(NamedTuple):
         sentence = f"add {counted(self.total - have, 'partition')} to topic {self.name}, which has {have}"
         arguments = {"name": self.name, "total": self.total, "assignment": [list(one) for one in self.assignment]}
         step = Step("topic.add_partitions", sentence, arguments, Risk.DISRUPTIVE, (there,))
-        warning = "records with a key may go to another partition than before, and there is no way back to fewer"
+        warning = "records with a key may go to another partition than before, and partitions cannot be removed"
         return Plan(title, (change,), (step,), (), (warning,), snapshot.cluster_id, Wants((self.name,)))
 
     def _check_growth(self, have: int) -> None:
         if have > self.total:
             raise OperationFailed(
-                f"topic {self.name} has {have} partitions, and they can only become more",
-                f"name a number above {have}; fewer need a new topic",
+                f"topic {self.name} has {have} partitions, and the partition count cannot be reduced",
+                f"give a number above {have}, or create a new topic with fewer partitions",
             )
         if self.assignment and len(self.assignment) != self.total - have:
             raise UsageError(
-                f"replicas are given for {counted(len(self.assignment), 'partition')}, but {self.total - have} are new"
+                f"--replica-assignment covers {counted(len(self.assignment), 'partition')}, but the number of new "
+                f"partitions is {self.total - have}"
             )
 
 
@@ -275,7 +277,7 @@ class DeleteTopics(NamedTuple):
         """Any name may be deleted, even one that could not be created today. Raises UsageError."""
         TopicSelection(regex=self.regex).check()
         if not (self.names or self.patterns) and self.regex is None:
-            raise UsageError("no topic was named", "see `logctl topic delete --help`")
+            raise UsageError("no topic was named", "name the topics to delete, or give --matching PATTERN")
         refuse_patterns(self.names)
 
     def wants(self) -> Wants:
@@ -299,7 +301,7 @@ class DeleteTopics(NamedTuple):
             tuple(Change(Resource("topic", topic.name), _brief(topic), None) for topic in present),
             tuple(_deletion(topic) for topic in present),
             (*(f"topic {name} does not exist" for name in absent), *self._spared(chosen, present)),
-            tuple(f"topic {topic.name} is the cluster's own" for topic in present if topic.internal),
+            tuple(f"topic {topic.name} is an internal topic" for topic in present if topic.internal),
             snapshot.cluster_id,
             Wants(tuple(topic.name for topic in present)),
         )
@@ -322,14 +324,14 @@ class DeleteTopics(NamedTuple):
         return "delete " + (f"topic {only}" if only is not None else counted(len(present), "topic"))
 
     def _spared(self, chosen: list[Topic], present: list[Topic]) -> list[str]:
-        notes = [f"topic {topic.name} is the cluster's own and is left" for topic in chosen if topic not in present]
+        notes = [f"topic {topic.name} is an internal topic and is skipped" for topic in chosen if topic not in present]
         if not chosen and self._searches:
             notes.append(f"no topic matches {' or '.join(self._expressions)}")
         return notes
 
 
 def _not_ours(name: str) -> Declined:
-    return Declined(f"topic {name} is the cluster's own", "add --internal to delete it all the same")
+    return Declined(f"topic {name} is an internal topic", "add --internal to delete an internal topic")
 
 
 def _brief(topic: Topic) -> dict[str, Any]:

@@ -43,8 +43,8 @@ _ROLL_S: Final = int(TEMPORARY["segment.ms"]) / 1000
 _POLL_S: Final = 0.5
 _RESTORE_TIMEOUT_S: Final = 30.0
 _WHY_NOT_SMALLER: Final = (
-    "it is clean already, or the records are younger than min.compaction.lag.ms, or they are in the active segment, "
-    "which this cluster cleans only if a record arrives during the trigger"
+    "the topic is already compacted, or its records are younger than min.compaction.lag.ms or in the active segment, "
+    "which this cluster compacts only if a record arrives during the trigger"
 )
 
 TopicSettings = Mapping[str, str | None]
@@ -93,7 +93,7 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
     """Raises Declined while another process triggers one of the topics."""
     for topic in topics:
         if topic in triggers and triggers[topic].pid is not None:
-            hint = "wait for its end: it restores the settings itself"
+            hint = "wait for the other process to finish; it restores the topic's settings"
             raise Declined(f"process {triggers[topic].pid} is triggering the compaction of topic {topic}", hint)
 
 
@@ -132,8 +132,8 @@ def _trigger(
     for (_, topic), refused in changed.items():
         error = refused or restored.get(topic)
         if error is None and not sizes.has_shrunk(topic) and deadline.timeout_s <= backoff_s:
-            hint = f"the cleaner looks for work every {backoff_s:g} s ({_BACKOFF}): allow more with --timeout"
-            error = OperationFailed(f"topic {topic} did not shrink {deadline.limit}; its settings are as before", hint)
+            hint = f"raise --timeout: the log cleaner checks for work only every {backoff_s:g} s ({_BACKOFF})"
+            error = OperationFailed(f"topic {topic} did not shrink {deadline.limit}; its settings were restored", hint)
         outcomes[compaction_of(topic)] = error
         outcomes.sentences[compaction_of(topic)] = sizes.sentence(topic, _WHY_NOT_SMALLER)
     return outcomes
@@ -171,9 +171,9 @@ class LogSizes:
         """The result of a trigger for the operator."""
         measured = [partition for partition in self.first if partition[0] == topic]
         first, last = (size_text(sum(sizes[partition] for partition in measured)) for sizes in (self.first, self.last))
-        effect = f"{first} before, {last} now" if measured else "its brokers do not report its size"
+        effect = f"{first} before, {last} now" if measured else "the brokers do not report the topic's size"
         if measured and not self.has_shrunk(topic):
-            effect = f"it did not shrink ({effect}): {why_not_smaller}"
+            effect = f"the topic did not shrink ({effect}): {why_not_smaller}"
         return f"triggered the compaction of topic {topic}; its settings are as before; {effect}"
 
 
@@ -211,8 +211,10 @@ def _restore(
         others = [name for name, old in before[topic].items() if now.get(name) not in (old, TEMPORARY[name])]
         wanted[topic] = {**before[topic], **{name: now.get(name) for name in others}}
         if others:
-            sentence = f"{' and '.join(others)} of topic {topic} changed during the trigger, and the new value stays"
-            outcomes[topic] = OperationFailed(sentence, f"see `logctl topic describe {topic}`")
+            sentence = (
+                f"{' and '.join(others)} of topic {topic} changed during the compaction trigger; the new value is kept"
+            )
+            outcomes[topic] = OperationFailed(sentence, f"run `logctl topic describe {topic}` to check the settings")
     changed = change_settings(cluster, _edits(wanted), deadline, False) if wanted else {}
     triggers = open_triggers(cluster.cluster_id)
     for (_, topic), error in changed.items():
@@ -260,12 +262,14 @@ class CloseTriggers(NamedTuple):
             now = {name: (snapshot.topics[topic].configs or {}).get(name) for name in TEMPORARY}
             wanted = operator_settings(now, trigger)
             changes.append(Change(resource, {"configs": now}, {"configs": wanted}))
-            undo = Undo("config.change", f"set the trigger's values on topic {topic} again", _edits({topic: now}))
-            sentence = f"restore the settings of topic {topic} from before trigger {trigger.plan_id}"
+            undo = Undo(
+                "config.change", f"reapply the temporary compaction settings to topic {topic}", _edits({topic: now})
+            )
+            sentence = f"restore the settings of topic {topic} from before compaction trigger {trigger.plan_id}"
             arguments = {"before": {topic: wanted}}
             steps.append(Step("compaction.restore", sentence, arguments, about=(resource,), undo=undo))
             kept = [name for name in TEMPORARY if wanted[name] != trigger.before.get(name)]
-            warnings += [f"{name} of topic {topic} was changed since the trigger, and stays" for name in kept]
-        notes = () if steps else ("no trigger has left its settings behind",)
-        title = "restore cleaning settings"
+            warnings += [f"{name} of topic {topic} changed after the compaction trigger, and is kept" for name in kept]
+        notes = () if steps else ("no compaction trigger has left temporary settings behind",)
+        title = "restore compaction settings"
         return Plan(title, tuple(changes), tuple(steps), notes, tuple(warnings), snapshot.cluster_id, self.wants())

@@ -77,7 +77,7 @@ class CloneTopic(NamedTuple):
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
         if self.source == self.target and self.definition is None:
-            raise UsageError(f"{self.source} cannot be a clone of itself", "name the new topic as well")
+            raise UsageError(f"{self.source} cannot be a clone of itself", "give the new topic a different name")
         CreateTopic(self.target, self.partitions, self.replication_factor, self.configs).check()
 
     def wants(self) -> Wants:
@@ -96,7 +96,7 @@ class CloneTopic(NamedTuple):
             if_not_exists=self.if_not_exists,
         )
         plan = create.plan(snapshot)
-        notes = tuple(f"{name} of {self.source} is about its own partitions and is not taken over" for name in left)
+        notes = tuple(f"{name} of {self.source} belongs to a reassignment and is not copied" for name in left)
         warnings = (*plan.warnings, *notes) if plan.steps else plan.warnings
         return plan._replace(title=f"clone topic {self.source} as {self.target}", warnings=warnings)
 

@@ -126,7 +126,7 @@ def _refuse_others(
 ) -> None:
     others = [name for name in topics if name not in compacted and name not in (failures or {})]
     if others:
-        hint = f"for that: `logctl config append --topic {others[0]} cleanup.policy=compact`"
+        hint = f"to enable compaction, run `logctl config append --topic {others[0]} cleanup.policy=compact`"
         raise OperationFailed(f"topic {others[0]} is not compacted: its cleanup.policy lacks 'compact'", hint)
 
 
@@ -195,7 +195,7 @@ class CompactNow(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if any(number < 0 for number in self.partitions):
-            raise UsageError("partitions are counted from 0")
+            raise UsageError("a partition number must be 0 or more")
 
     def resolve(self, session: Session) -> Operation:
         """Raises OperationFailed for a topic or partition that does not exist, or is not compacted."""
@@ -210,11 +210,13 @@ class CompactNow(NamedTuple):
         for name in names:
             for number in self.partitions:
                 if (name, number) not in chosen:
-                    raise OperationFailed(f"topic {name} has no partition {number}", "see `logctl partition list`")
+                    raise OperationFailed(
+                        f"topic {name} has no partition {number}", "run `logctl partition list` to list the partitions"
+                    )
         leaderless = [place for place in chosen if cluster.leaders[place].node_id < 0]
         if leaderless:
-            hint = "see `logctl partition list --offline`"
-            raise OperationFailed(f"{place_text(leaderless[0])} has no leader, and is not cleaned without one", hint)
+            hint = "run `logctl partition list --offline` to find the brokers to start"
+            raise OperationFailed(f"{place_text(leaderless[0])} has no leader, so it cannot be compacted", hint)
         settings = {
             name: {one: _own(configs.get(one)) for one in (_POLICY, *TEMPORARY)} for name, configs in compacted.items()
         }
@@ -262,7 +264,7 @@ class TriggerCompaction(NamedTuple):
         )
         arguments: dict[str, Any] = {"places": [list(place) for place in self.places]}
         if self.has_request:
-            sentence = f"clean {counted(len(self.places), 'partition')} now"
+            sentence = f"compact {counted(len(self.places), 'partition')} now"
             step = Step(_TRIGGER, sentence, {**arguments, "waits": self.waits})
             return Plan(f"compact {what}", stays, (step,), (), (), snapshot.cluster_id, self.wants())
         temporary = ", ".join(f"{name}={value}" for name, value in TEMPORARY.items())
@@ -274,12 +276,12 @@ class TriggerCompaction(NamedTuple):
         )
         step = Step(BY_SETTINGS, sentence, {**arguments, "before": before}, Risk.DISRUPTIVE)
         warnings = [
-            f"topic {name} has {temporary} already, and keeps them; if a trigger on another machine left them, run "
-            "`logctl compact restore` there"
+            f"topic {name} already has {temporary}, and keeps these values; if a compaction trigger on another "
+            "machine left them, run `logctl compact restore` there"
             for name in topics
             if before[name] == TEMPORARY
         ]
-        warnings.append("if this is interrupted by force, `logctl compact restore` puts the settings back")
+        warnings.append("if this command is killed, run `logctl compact restore` to restore the topic settings")
         return Plan(f"compact {what}", changes, (step,), (), tuple(warnings), snapshot.cluster_id, self.wants())
 
 
@@ -348,8 +350,8 @@ def _until_clean(
             deadline.renew()
             yield Progressed("replica", total - len(left), total)
     for (topic, number), broker in left:
-        sentence = f"{place_text((topic, number))} on broker {broker} is not clean {deadline.limit}"
-        hint = f"the broker goes on; `logctl compact status {topic}` shows what it waits for"
+        sentence = f"{place_text((topic, number))} on broker {broker} was not compacted {deadline.limit}"
+        hint = f"compaction continues on the broker; run `logctl compact status {topic}` to check it"
         outcomes[compaction_of(topic)] = OperationFailed(sentence, hint)
 
 

@@ -15,18 +15,18 @@ class ListedCompaction(TypedDict):
     name: Annotated[str, "TOPIC:PARTITION"]
     topic: str
     partition: int
-    broker: Annotated[int, "that holds the replica; -1: no leader"]
-    state: Annotated[str, "cleaning, triggered, due, dirty, clean, failed; unknown where brokers do not report it"]
-    size_bytes: Annotated[int | None, "bytes of its segments; null: not reported"]
-    dirty_bytes: Annotated[int | None, "what can be cleaned now; null: not reported"]
-    held_bytes: Annotated[int | None, "what cannot be cleaned yet; null: not reported"]
-    held_by: Annotated[str | None, "why: active segment, last stable offset, min.compaction.lag.ms"]
-    dirty_ratio: Annotated[float | None, "dirty share of what can be cleaned, from 0 to 1; null: not reported"]
-    min_dirty_ratio: Annotated[float | None, "the share from which on it is cleaned"]
-    first_dirty_offset: Annotated[int | None, "everything before it was cleaned; null: not reported"]
-    end_offset: Annotated[int | None, "end of the log; null: not reported"]
-    last_cleaned_ms: Annotated[int | None, "end of its last cleaning, in ms since 1970; null: unknown"]
-    failure: Annotated[str | None, "why it cannot be cleaned; null: it can, as far as is known"]
+    broker: Annotated[int, "id of the broker that holds the replica; -1: no leader"]
+    state: Annotated[str, "compaction state: cleaning, triggered, due, dirty, clean, failed, no leader or unknown"]
+    size_bytes: Annotated[int | None, "size of the replica's log segments; null: not reported"]
+    dirty_bytes: Annotated[int | None, "bytes that can be compacted now; null: not reported"]
+    held_bytes: Annotated[int | None, "bytes that cannot be compacted yet; null: not reported"]
+    held_by: Annotated[str | None, "why compaction waits: active segment, last stable offset or min.compaction.lag.ms"]
+    dirty_ratio: Annotated[float | None, "uncompacted share of the cleanable log, from 0 to 1; null: not reported"]
+    min_dirty_ratio: Annotated[float | None, "the dirty ratio at which compaction starts"]
+    first_dirty_offset: Annotated[int | None, "first offset that is not compacted yet; null: not reported"]
+    end_offset: Annotated[int | None, "the replica's log end offset; null: not reported"]
+    last_cleaned_ms: Annotated[int | None, "when the last compaction ended, in ms since 1970; null: unknown"]
+    failure: Annotated[str | None, "why the replica cannot be compacted; null: no known failure"]
 
 
 def _percent(field: str) -> Column:

@@ -65,7 +65,7 @@ class Trim(NamedTuple):
             raise UsageError("no partition was named")
         for place, offset in self.cuts.items():
             if offset < 0:
-                raise UsageError(f"{place_text(place)}: {offset} is no offset")
+                raise UsageError(f"{place_text(place)}: {offset} is not a valid offset")
 
     def wants(self) -> Wants:
         return Wants(looks=tuple(_log(place) for place in self.cuts))
@@ -80,14 +80,16 @@ class Trim(NamedTuple):
             if offset > state["end"]:
                 raise _beyond(place, offset, state)
             if offset <= state["start"]:
-                so.append(f"{place_text(place)} starts at {state['start']} already")
+                so.append(f"{place_text(place)} already starts at offset {state['start']}")
             else:
                 cuts[place] = offset, state
         return Plan(
             title,
             tuple(Change(_log(place), {"start": seen["start"]}, {"start": cut}) for place, (cut, seen) in cuts.items()),
             tuple(_step(topic, cuts) for topic in dict.fromkeys(topic for topic, _ in cuts)),
-            tuple(so) if len(so) <= _NAMED_AT_MOST else (f"{len(so)} partitions start there or later already",),
+            tuple(so)
+            if len(so) <= _NAMED_AT_MOST
+            else (f"{len(so)} partitions already start at or after the requested offset",),
             _emptied([one for one, (cut, seen) in cuts.items() if cut == seen["end"]]),
             snapshot.cluster_id,
             Wants(looks=tuple(_log(place) for place in cuts)),
@@ -96,8 +98,8 @@ class Trim(NamedTuple):
 
 def _emptied(places: list[Place]) -> tuple[str, ...]:
     if len(places) > _NAMED_AT_MOST:
-        return (f"every record of {len(places)} partitions goes",)
-    return tuple(f"every record of {place_text(place)} goes" for place in places)
+        return (f"every record of {len(places)} partitions will be deleted",)
+    return tuple(f"every record of {place_text(place)} will be deleted" for place in places)
 
 
 def _log(place: Place) -> Resource:
@@ -117,14 +119,17 @@ def _state(snapshot: Snapshot, place: Place) -> Mapping[str, Any]:
         raise failure
     state = snapshot.states.get(_log(place))
     if state is None:
-        raise OperationFailed(f"partition {place[1]} of topic {place[0]} does not exist", "see `logctl topic describe`")
+        raise OperationFailed(
+            f"partition {place[1]} of topic {place[0]} does not exist",
+            "run `logctl topic describe` to list the partitions",
+        )
     return state
 
 
 def _beyond(place: Place, offset: int, state: Mapping[str, Any]) -> OperationFailed:
     return OperationFailed(
-        f"{place_text(place)} ends at {state['end']}, so nothing can be cut at {offset}",
-        "name another offset, or only the partitions that are so long as TOPIC:0,2",
+        f"{place_text(place)} ends at offset {state['end']}, so it cannot be trimmed to offset {offset}",
+        "give a lower offset, or select only the partitions that reach the offset, as in TOPIC:0,2",
     )
 
 
@@ -133,7 +138,9 @@ def _step(topic: str, cuts: Mapping[Place, tuple[int, Mapping[str, Any]]]) -> St
     records = sum(offset - state["start"] for offset, state in mine.values())
     sizes = [_share(offset, state) for offset, state in mine.values()]
     about = "" if None in sizes else f", about {sum(filter(None, sizes)):,} bytes"
-    where = ", ".join(f"{number} before {offset}" for (_, number), (offset, _) in list(mine.items())[:_NAMED_AT_MOST])
+    where = ", ".join(
+        f"{number} before offset {offset}" for (_, number), (offset, _) in list(mine.items())[:_NAMED_AT_MOST]
+    )
     more = "" if len(mine) <= _NAMED_AT_MOST else f" and {len(mine) - _NAMED_AT_MOST} more"
     noun = "record" if records == 1 else "records"
     sentence = f"delete {records:,} {noun} of topic {topic}{about}: partition {where}{more}"
@@ -209,7 +216,10 @@ def _places(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> list[Place]
         there = sorted(partition.partition_index for partition in topic.partitions)
         for number in there if numbers is None else numbers:
             if number not in there:
-                raise OperationFailed(f"topic {name} has no partition {number}", f"it has {len(there)}, counted from 0")
+                raise OperationFailed(
+                    f"topic {name} has no partition {number}",
+                    f"the topic's partition count is {len(there)}; numbering starts at 0",
+                )
             places.append((name, number))
     return places
 
@@ -218,13 +228,15 @@ def cut_of(offset: int | None, before: str | None) -> Position:
     """Where --before-offset or --before cut; with neither, at the end. Raises UsageError."""
     if offset is not None:
         if offset < 0:
-            raise UsageError(f"--before-offset {offset}: offsets begin with 0", "for all there is: --to-latest")
+            raise UsageError(
+                f"--before-offset {offset}: the offset must be 0 or more", "use --to-latest to delete all records"
+            )
         return Position(PositionKind.OFFSET, offset)
     if before is None:
         return END
     ago_ms = _ago_ms(before)
     if ago_ms is None:
-        ago_ms = parse_time_ms(before, ", or how long ago: 2h, 7d; for an offset there is --before-offset")
+        ago_ms = parse_time_ms(before, ", or an age such as 2h or 7d; for an offset, use --before-offset")
     return Position(PositionKind.TIME, ago_ms)
 
 
@@ -244,7 +256,7 @@ def read_cuts(text: str, path: str) -> dict[Place, int]:
     "version": 1}; -1 for the end. Raises UsageError that names the file and the line or the entry."""
     document, entries = read_partition_file(text, path, _FORM)
     if document.get("version", 1) != 1:
-        raise UsageError(f"{path}: version {document['version']!r} is not known", _FORM)
+        raise UsageError(f"{path}: file format version {document['version']!r} is not supported", _FORM)
     return {one.place: whole_number(one.fields, "offset", _LATEST, one.where, _FORM) for one in entries}
 
 
@@ -357,12 +369,14 @@ def _outcome(place: Place, code: int) -> LogctlError | None:
         return None
     hint = ""
     if code == errors.POLICY_VIOLATION:
-        hint = "a topic that is compacted only keeps its records: add delete to its cleanup.policy first"
+        hint = "a topic with cleanup.policy=compact cannot be trimmed: add delete to its cleanup.policy first"
     return refusal(f"cannot trim {place_text(place)}", code, hint=hint)
 
 
 def _no_leader(place: Place) -> LogctlError:
-    return OperationFailed(f"{place_text(place)} has no leader", "see `logctl partition list --offline`")
+    return OperationFailed(
+        f"{place_text(place)} has no leader", "run `logctl partition list --offline` to find the brokers to start"
+    )
 
 
 ACTIONS: Final = {"trim": trim}

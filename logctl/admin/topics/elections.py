@@ -25,7 +25,7 @@ from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 
 _NAMED_AT_MOST: Final = 5
-_IN_SYNC: Final = "`logctl partition list --no-preferred-leader` shows the in-sync replicas"
+_IN_SYNC: Final = "run `logctl partition list --no-preferred-leader` to see the in-sync replicas"
 _HOPE: Final = f"{_IN_SYNC}; start the brokers that are missing"
 
 
@@ -56,7 +56,7 @@ class Elect(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
-        which = "preferred leaders" if self.kind is ElectionType.PREFERRED else "leaders, even unclean"
+        which = "preferred leaders" if self.kind is ElectionType.PREFERRED else "leaders, allowing unclean election"
         title = f"elect {which}"
         chosen = self._chosen(snapshot)
         candidates = {place: one for place, one in chosen.items() if self._needed(one)}
@@ -101,7 +101,7 @@ class Elect(NamedTuple):
         """Why there is no candidate; empty when there is one."""
         if self.kind is ElectionType.UNCLEAN:
             alive = [broker for broker in one.replicas if broker in snapshot.brokers and broker not in one.offline]
-            return "" if alive else "none of its replicas is alive"
+            return "" if alive else "no replica of the partition is online"
         preferred = one.replicas[0]
         if preferred not in snapshot.brokers:
             return f"its preferred leader, broker {preferred}, is offline"
@@ -109,7 +109,7 @@ class Elect(NamedTuple):
 
     def _already(self, fine: Mapping[Place, Partition]) -> tuple[str, ...]:
         if not fine:
-            return ("there is no partition",)
+            return ("there are no partitions to elect leaders for",)
         preferred = self.kind is ElectionType.PREFERRED
         if len(fine) <= _NAMED_AT_MOST:
             so = "is led by the preferred replica" if preferred else "has a leader"
@@ -125,7 +125,9 @@ class Elect(NamedTuple):
     def _step(self, places: list[Place]) -> Step:
         unclean = self.kind is ElectionType.UNCLEAN
         change = "any live replica the leader" if unclean else "the preferred replica the leader"
-        sentence = f"make {change} of {_listed(places)}" + (", losing the records it lacks" if unclean else "")
+        sentence = f"make {change} of {_listed(places)}" + (
+            ", losing the records that the replica lacks" if unclean else ""
+        )
         arguments = {"kind": self.kind.name.lower(), "partitions": [list(place) for place in places]}
         risk = Risk.DESTRUCTIVE if unclean else Risk.SAFE
         return Step("partition.elect", sentence, arguments, risk, tuple(_resource(place) for place in places))
@@ -133,7 +135,7 @@ class Elect(NamedTuple):
     def _warnings(self, places: list[Place]) -> tuple[str, ...]:
         if self.kind is ElectionType.PREFERRED:
             return ()
-        return (f"acknowledged records can be lost for good: what the new leader lacks of {_listed(places)} is gone",)
+        return (f"acknowledged records can be lost permanently if the new leader lacks them, in {_listed(places)}",)
 
 
 def _resource(place: Place) -> Resource:
@@ -153,7 +155,10 @@ def _of_topic(topic: Topic, numbers: tuple[int, ...] | None) -> dict[Place, Part
     for number in numbers or ():
         if number not in there:
             count = len(there)
-            raise OperationFailed(f"topic {topic.name} has no partition {number}", f"it has {count}, counted from 0")
+            raise OperationFailed(
+                f"topic {topic.name} has no partition {number}",
+                f"the topic's partition count is {count}; numbering starts at 0",
+            )
     return {(topic.name, number): there[number] for number in (there if numbers is None else numbers)}
 
 

@@ -22,30 +22,30 @@ class ListedTopic(TypedDict):
     name: str
     id: Annotated[str, "the topic's id, as base64"]
     partitions: int
-    replication_factor: Annotated[int, "replicas of the first partition, without those that a move is adding"]
-    internal: Annotated[bool, "the cluster's own"]
+    replication_factor: Annotated[int, "replica count of the first partition, excluding replicas being added"]
+    internal: Annotated[bool, "whether the topic is internal, such as __consumer_offsets"]
 
 
 class DescribedPartition(TypedDict):
     partition: int
-    leader: Annotated[int | None, "broker id; null while there is none"]
+    leader: Annotated[int | None, "broker id of the partition's leader; null: no leader"]
     leader_epoch: int
-    replicas: Annotated[list[int], "broker ids, the preferred leader first"]
+    replicas: Annotated[list[int], "broker ids of the replicas, the preferred leader first"]
     isr: Annotated[list[int], "broker ids of the in-sync replicas"]
     offline: Annotated[list[int], "broker ids of the replicas that cannot be reached"]
-    adding: Annotated[list[int] | None, "broker ids a move is adding; null: the cluster does not report it"]
-    removing: Annotated[list[int] | None, "broker ids a move will remove; null: the cluster does not report it"]
+    adding: Annotated[list[int] | None, "broker ids of the replicas that a reassignment adds; null: not reported"]
+    removing: Annotated[list[int] | None, "broker ids of the replicas that a reassignment removes; null: not reported"]
     elr: Annotated[list[int] | None, "eligible leader replicas (KIP-966); null: the cluster does not report it"]
-    last_known_elr: Annotated[list[int] | None, "null: the cluster does not report it"]
+    last_known_elr: Annotated[list[int] | None, "last known eligible leader replicas (KIP-966); null: not reported"]
 
 
 class DescribedTopic(TypedDict):
     name: str
     id: Annotated[str, "the topic's id, as base64"]
-    internal: Annotated[bool, "the cluster's own"]
-    replication_factor: Annotated[int, "replicas of the first partition, without those that a move is adding"]
-    partition_count: Annotated[int, "of the whole topic, also where a filter leaves some out"]
-    configs: Annotated[dict[str, str], "the settings made on the topic itself"]
+    internal: Annotated[bool, "whether the topic is internal, such as __consumer_offsets"]
+    replication_factor: Annotated[int, "replica count of the first partition, excluding replicas being added"]
+    partition_count: Annotated[int, "number of partitions in the topic, including partitions that a filter hides"]
+    configs: Annotated[dict[str, str], "the topic's configuration overrides"]
     partitions: list[DescribedPartition]
 
 
@@ -96,16 +96,16 @@ DESCRIBED = Listing(
 
 class BrokerSize(TypedDict):
     broker: int
-    replicas: Annotated[int, "replicas that the broker has of the topic"]
-    size_bytes: Annotated[int | None, "bytes of their segments; null: the broker did not report it"]
+    replicas: Annotated[int, "number of the topic's replicas on the broker"]
+    size_bytes: Annotated[int | None, "size of the topic's replicas on the broker; null: not reported"]
 
 
 class SizedTopic(TypedDict):
     name: str
     partitions: int
-    leader_size_bytes: Annotated[int | None, "what the topic holds: bytes at the leaders; null: one did not report it"]
-    size_bytes: Annotated[int, "what it takes on disk: bytes of all replicas that were reported"]
-    complete: Annotated[bool, "every broker with a replica reported its size"]
+    leader_size_bytes: Annotated[int | None, "size of the topic's leader replicas; null: a leader did not report"]
+    size_bytes: Annotated[int, "disk space used by all reported replicas of the topic"]
+    complete: Annotated[bool, "whether every broker with a replica of the topic reported its size"]
     brokers: list[BrokerSize]
 
 

@@ -14,24 +14,24 @@ if TYPE_CHECKING:
 class ListedLogDir(TypedDict):
     name: Annotated[str, "BROKER:PATH"]
     broker: int
-    path: Annotated[str, "absolute, on the broker's machine"]
-    total_bytes: Annotated[int | None, "size of the volume; null: not reported"]
-    usable_bytes: Annotated[int | None, "free space of the volume; null: not reported"]
+    path: Annotated[str, "absolute path of the log directory on the broker's machine"]
+    total_bytes: Annotated[int | None, "size of the log directory's volume; null: not reported"]
+    usable_bytes: Annotated[int | None, "free space on the log directory's volume; null: not reported"]
     used_bytes: Annotated[int | None, "bytes of the replicas' segments; null when the directory has failed"]
-    replicas: Annotated[int | None, "replicas that lie there, copies in the making included; null when it has failed"]
-    cordoned: Annotated[bool, "takes no new replicas"]
-    error: Annotated[str, "Kafka's name of the error that keeps it offline; empty when it is well"]
+    replicas: Annotated[int | None, "replica count, including future replicas; null when the directory has failed"]
+    cordoned: Annotated[bool, "whether the log directory is closed to new replicas"]
+    error: Annotated[str, "Kafka's error name if the log directory is offline; otherwise empty"]
 
 
 class HeldReplica(TypedDict):
     name: Annotated[str, "TOPIC:PARTITION"]
     broker: int
-    path: Annotated[str, "of the log directory"]
+    path: Annotated[str, "path of the log directory that holds the replica"]
     topic: str
     partition: int
-    size_bytes: Annotated[int, "bytes of its segments"]
-    offset_lag: Annotated[int, "records behind the high watermark; for a copy in the making, behind the current one"]
-    is_future: Annotated[bool, "a copy in the making that will replace the current one"]
+    size_bytes: Annotated[int, "size of the replica's log segments"]
+    offset_lag: Annotated[int, "records behind the high watermark; for a future replica, behind the current replica"]
+    is_future: Annotated[bool, "whether this is a future replica: the copy made by a move between log directories"]
 
 
 LISTED = Listing(

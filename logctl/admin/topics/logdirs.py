@@ -17,7 +17,7 @@ from logctl.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.schema import Message
 
-_GONE: Final = "start it, or unregister it when it is gone for good"
+_GONE: Final = "start the broker, or remove it permanently with `logctl node decommission`"
 
 
 class LogDirReplica(NamedTuple):
@@ -107,7 +107,7 @@ def describe_log_dirs(
     for broker in wanted:
         if broker not in cluster.brokers:
             known = ", ".join(str(one) for one in sorted(cluster.brokers))
-            raise OperationFailed(f"broker {broker} is not among the brokers of the cluster", f"there are {known}")
+            raise OperationFailed(f"broker {broker} is not running or does not exist", f"running brokers: {known}")
     request = _request(topics)
     gathered = cluster.scatter(dict.fromkeys(wanted, request), deadline)
     found, failures = _sorted_out(gathered)
@@ -126,7 +126,9 @@ def _not_serving(cluster: Cluster, deadline: Deadline) -> dict[str, LogctlError]
         fenced = fenced_brokers(cluster, deadline)
     except LogctlError:
         return {}
-    return {f"broker {node}": Unreachable(f"broker {node} is registered and not serving", _GONE) for node in fenced}
+    return {
+        f"broker {node}": Unreachable(f"broker {node} is fenced (registered but not serving)", _GONE) for node in fenced
+    }
 
 
 def _request(topics: Mapping[str, Iterable[int]] | None) -> Message:

@@ -39,7 +39,7 @@ def read_partition_file(text: str, path: str, form: str) -> PartitionFile:
         where = f"{path}, partitions[{index}]"
         place = _place_in(fields, where, form)
         if place in entries:
-            raise UsageError(f"{where}: {place[0]}:{place[1]} is there twice")
+            raise UsageError(f"{where}: partition {place[0]}:{place[1]} is listed twice")
         entries[place] = Entry(place, where, fields)
     return PartitionFile(document, list(entries.values()))
 

@@ -18,16 +18,16 @@ class ListedPartition(TypedDict):
     name: Annotated[str, "TOPIC:PARTITION"]
     topic: str
     partition: int
-    leader: Annotated[int | None, "broker id; null while there is none"]
+    leader: Annotated[int | None, "broker id of the partition's leader; null: no leader"]
     leader_epoch: int
-    replicas: Annotated[list[int], "broker ids, the preferred leader first"]
+    replicas: Annotated[list[int], "broker ids of the replicas, the preferred leader first"]
     isr: Annotated[list[int], "broker ids of the in-sync replicas"]
     offline: Annotated[list[int], "broker ids of the replicas that cannot be reached"]
-    adding: Annotated[list[int] | None, "broker ids a move is adding; null: the cluster does not report it"]
-    removing: Annotated[list[int] | None, "broker ids a move will remove; null: the cluster does not report it"]
+    adding: Annotated[list[int] | None, "broker ids of the replicas that a reassignment adds; null: not reported"]
+    removing: Annotated[list[int] | None, "broker ids of the replicas that a reassignment removes; null: not reported"]
     min_isr: Annotated[int | None, "min.insync.replicas of the topic; null: not reported"]
     faults: Annotated[
-        list[str], "of offline, under-replicated, under-min-isr, at-min-isr and no-preferred-leader, what holds"
+        list[str], "the partition's faults: offline, under-replicated, under-min-isr, at-min-isr, no-preferred-leader"
     ]
 
 

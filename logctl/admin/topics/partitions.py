@@ -49,7 +49,7 @@ def moves(cluster: Cluster, deadline: Deadline) -> dict[Place, PartitionReassign
     except (NotOffered, AccessDenied):
         return None
     if response.error_code != errors.NONE:
-        error = refusal("moving partitions", response.error_code, response.error_message)
+        error = refusal("running reassignments", response.error_code, response.error_message)
         if isinstance(error, AccessDenied):
             return None
         raise error
@@ -169,7 +169,7 @@ def parse_place(text: str) -> Place:
     """The partition that `place_text` wrote. Raises UsageError."""
     [(topic, numbers)] = parse_places([text]).items()
     if numbers is None or len(numbers) != 1:
-        raise UsageError(f"{text!r} does not name one partition", "write it as TOPIC:PARTITION")
+        raise UsageError(f"{text!r} does not name one partition", "write the partition as TOPIC:PARTITION")
     return topic, numbers[0]
 
 
@@ -201,7 +201,7 @@ def parse_assignment(text: str | None) -> tuple[tuple[int, ...], ...]:
         assignment = tuple(tuple(int(broker) for broker in part.split(":")) for part in text.split(","))
     except ValueError:
         raise UsageError(
-            f"--replica-assignment {text}: broker ids joined by ':' were expected, partitions joined by ','"
+            f"--replica-assignment {text}: separate broker ids with ':' and partitions with ',', as in 1:2,2:3"
         ) from None
     for number, replicas in enumerate(assignment):
         if len(set(replicas)) != len(replicas):

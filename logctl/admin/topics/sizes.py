@@ -43,7 +43,7 @@ class Sizes(NamedTuple):
     cluster_id: str | None
 
 
-_START: Final = "`logctl node list` shows which nodes are missing"
+_START: Final = "run `logctl node list` to find the missing brokers"
 _ASK_FOR_ALL_FROM: Final = 1000
 """So many partitions are asked about by asking about all: the names alone would be a large request."""
 
@@ -64,7 +64,7 @@ def _absent(topics: list[Topic], directories: Directories) -> dict[str, LogctlEr
     """Brokers that have replicas of the topics and are not there to be asked."""
     having = {broker for topic in topics for partition in topic.partitions for broker in partition.replicas}
     return {
-        f"broker {broker}": Unreachable(f"broker {broker} has replicas of these topics and is not there", _START)
+        f"broker {broker}": Unreachable(f"broker {broker} has replicas of the selected topics but is offline", _START)
         for broker in sorted(having.difference(directories.brokers))
     }
 

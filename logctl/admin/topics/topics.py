@@ -101,7 +101,7 @@ def selection_of(
 
 def no_match(patterns: Iterable[str]) -> OperationFailed:
     """The refusal for patterns that no topic matches."""
-    return OperationFailed(f"no topic matches {' or '.join(patterns)}", "`logctl topic list` shows the topics")
+    return OperationFailed(f"no topic matches {' or '.join(patterns)}", "run `logctl topic list` to list the topics")
 
 
 def is_pattern(name: str) -> bool:
@@ -113,7 +113,9 @@ def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:
     """What changes topics takes names; a pattern has to be asked for with `flag`. Raises UsageError."""
     for name in names:
         if is_pattern(name):
-            raise UsageError(f"{name} cannot be a topic's name", f"for every topic that matches: {flag} '{name}'")
+            raise UsageError(
+                f"{name} is not a valid topic name", f"to select every matching topic, use {flag} '{name}'"
+            )
 
 
 class FoundTopics(NamedTuple):
@@ -173,7 +175,7 @@ def pages(
     try:
         moving = moves(cluster, deadline.at_most(deadline.left_s / 2))
     except (Unreachable, DeadlineExceeded) as silent:
-        failures["moving partitions"] = type(silent)(f"moving partitions: {silent.message}", silent.hint)
+        failures["moving partitions"] = type(silent)(f"running reassignments: {silent.message}", silent.hint)
     context = listed._replace(moving=moving, live=frozenset(cluster.brokers))
     for topics in parts:
         min_isr: dict[str, int] = {}
@@ -229,7 +231,9 @@ def _select(selection: TopicSelection, snapshot: Snapshot) -> FoundTopics:
     missing = [name for name in selection.exact() if name not in snapshot.topics and name not in failures]
     existing = snapshot.names or tuple(snapshot.topics)
     if selection.topic_id is not None and not chosen and not selection.missing_ok:
-        raise OperationFailed(f"no topic has the id {selection.topic_id}", "`logctl topic list -o wide` shows the ids")
+        raise OperationFailed(
+            f"no topic has the id {selection.topic_id}", "run `logctl topic list -o wide` to list the topic ids"
+        )
     if missing and not selection.missing_ok:
         if not chosen:
             raise unknown_topics(missing, existing)
@@ -313,7 +317,7 @@ def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFa
     near = near_names(names[0], existing)
     if near:
         return OperationFailed(what, f"did you mean {' or '.join(near)}?")
-    return OperationFailed(what, f"create it with `logctl topic create {names[0]}`" if legal(names[0]) else "")
+    return OperationFailed(what, f"run `logctl topic create {names[0]}` to create the topic" if legal(names[0]) else "")
 
 
 def near_names(name: str, existing: Iterable[str]) -> list[str]:
@@ -338,6 +342,6 @@ def check_name(name: str) -> None:
     """Raises UsageError for a name that Kafka would refuse."""
     if not legal(name):
         raise UsageError(
-            f"{name!r} cannot be a topic's name",
-            "use 1 to 249 of the letters, digits, '.', '_' and '-', and neither '.' nor '..' alone",
+            f"{name!r} is not a valid topic name",
+            "use 1 to 249 letters, digits, '.', '_' or '-'; the names '.' and '..' are not allowed",
         )

@@ -14,38 +14,38 @@ if TYPE_CHECKING:
 
 class ListedTransaction(TypedDict):
     name: Annotated[str, "the transactional id"]
-    coordinator: Annotated[int, "id of the broker that coordinates it"]
+    coordinator: Annotated[int, "broker id of the transaction coordinator"]
     producer_id: int
-    state: Annotated[str, "as Kafka names it: Ongoing, CompleteCommit, ..."]
+    state: Annotated[str, "the transaction's state: Ongoing, CompleteCommit, ..."]
 
 
 class DescribedTransaction(TypedDict):
     name: Annotated[str, "the transactional id"]
-    coordinator: Annotated[int, "id of the broker that coordinates it"]
+    coordinator: Annotated[int, "broker id of the transaction coordinator"]
     producer_id: int
-    producer_epoch: Annotated[int, "older ones are fenced"]
-    state: Annotated[str, "as Kafka names it: Ongoing, CompleteCommit, ..."]
-    timeout_ms: Annotated[int, "after which the coordinator aborts a transaction"]
+    producer_epoch: Annotated[int, "the current producer epoch; producers with an older epoch are fenced"]
+    state: Annotated[str, "the transaction's state: Ongoing, CompleteCommit, ..."]
+    timeout_ms: Annotated[int, "time after which the coordinator aborts an open transaction"]
     start_ms: Annotated[int | None, "when the open transaction began; null when none is open"]
-    open_ms: Annotated[int | None, "for how long it has been open; null when none is open"]
-    partitions: Annotated[list[str], "topic-partition of those that have no marker yet"]
+    open_ms: Annotated[int | None, "how long the transaction has been open; null: no open transaction"]
+    partitions: Annotated[list[str], "the transaction's partitions that have no commit or abort marker yet"]
 
 
 class ActiveProducer(TypedDict):
-    name: Annotated[str, "topic-partition:producer id"]
+    name: Annotated[str, "the partition and producer, as TOPIC-PARTITION:PRODUCER_ID"]
     topic: str
     partition: int
     producer_id: int
     producer_epoch: int
-    last_sequence: Annotated[int | None, "sequence number of its last record; null when unknown"]
-    last_timestamp_ms: Annotated[int | None, "of its last batch; null when unknown"]
-    coordinator_epoch: Annotated[int | None, "of its last transaction marker; null when there is none"]
-    start_offset: Annotated[int | None, "where its open transaction begins; null when none is open"]
+    last_sequence: Annotated[int | None, "sequence number of the producer's last record; null when unknown"]
+    last_timestamp_ms: Annotated[int | None, "timestamp of the producer's last batch; null when unknown"]
+    coordinator_epoch: Annotated[int | None, "coordinator epoch of the producer's last transaction marker, or null"]
+    start_offset: Annotated[int | None, "first offset of the producer's open transaction; null when none is open"]
 
 
 class HangingTransaction(ActiveProducer):
-    open_ms: Annotated[int | None, "time since its last batch; null when unknown"]
-    transactional_id: Annotated[str | None, "null: no coordinator knows the producer"]
+    open_ms: Annotated[int | None, "time since the producer's last batch; null when unknown"]
+    transactional_id: Annotated[str | None, "the producer's transactional id; null: unknown to all coordinators"]
 
 
 LISTED = Listing(

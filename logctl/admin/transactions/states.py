@@ -56,7 +56,7 @@ class Wanted(NamedTuple):
         known = {state.lower(): state for state in STATES}
         for state in self.states:
             if state.lower() not in known:
-                raise UsageError(f"--state {state}: there is no such state", f"there are {', '.join(STATES)}")
+                raise UsageError(f"--state {state}: unknown transaction state", f"valid states: {', '.join(STATES)}")
         return self._replace(states=tuple(known[state.lower()] for state in self.states))
 
 
@@ -137,7 +137,7 @@ def _check_filters(wanted: Wanted, version: int) -> None:
         ("--pattern", wanted.pattern is not None, 2, "4.1"),
     ):
         if given and version < since:
-            raise OperationFailed(f"this cluster cannot filter by {flag}; Apache Kafka does since {release}")
+            raise OperationFailed(f"this cluster cannot filter by {flag}, which needs Apache Kafka {release} or later")
 
 
 def _take_list(node: int, answer: Any, found: FoundTransactions) -> None:

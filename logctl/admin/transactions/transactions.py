@@ -88,11 +88,11 @@ class AbortHanging(NamedTuple):
         """What to warn of. Raises OperationFailed for a transaction that does not hang."""
         if before["held_by"] is None:
             return ()
-        known = f"its coordinator knows it: transactional id {before['held_by']} is {before['held_state']}"
+        known = f"the coordinator reports that transactional id {before['held_by']} is {before['held_state']}"
         if not self.forced:
             raise OperationFailed(
-                f"the transaction does not hang: {known}, and will end it when its timeout passes",
-                f"end it now with `logctl txn terminate {before['held_by']}`, or insist with --force",
+                f"the transaction is not hanging: {known}, and will end the transaction at its timeout",
+                f"run `logctl txn terminate {before['held_by']}` to end the transaction now, or add --force",
             )
         return (f"{known}; records of a transaction that commits later would be lost in this partition",)
 
@@ -118,7 +118,9 @@ def observe_open(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -
 def _place_in(name: str) -> tuple[Place, int]:
     found = _OPEN_NAME.fullmatch(name)
     if found is None:
-        raise UsageError(f"{name!r} does not name an open transaction", "the form is TOPIC-PARTITION@OFFSET")
+        raise UsageError(
+            f"{name!r} does not name an open transaction", "write the transaction as TOPIC-PARTITION@OFFSET"
+        )
     return (found[1], int(found[2])), int(found[3])
 
 
@@ -196,7 +198,7 @@ class Terminate(NamedTuple):
 
     def check(self) -> None:
         if not self.transactional_id:
-            raise UsageError("no transactional id was named", "see `logctl txn list`")
+            raise UsageError("no transactional id was named", "run `logctl txn list` to list the transactional ids")
 
     def wants(self) -> Wants:
         return Wants(looks=(self.resource,))
@@ -209,15 +211,16 @@ class Terminate(NamedTuple):
         before = snapshot.states.get(self.resource)
         if before is None:
             raise OperationFailed(
-                f"no coordinator knows the transactional id {self.transactional_id}", "see `logctl txn list`"
+                f"no coordinator knows the transactional id {self.transactional_id}",
+                "run `logctl txn list` to list the transactional ids",
             )
         if not before["open"]:
-            note = f"transactional id {self.transactional_id} has no transaction open: it is {before['state']}"
+            note = f"transactional id {self.transactional_id} has no open transaction: its state is {before['state']}"
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id, wants=self.wants())
         count = len(before["partitions"])
         sentence = (
-            f"{title}: fence its producer ({before['producer_id']}, epoch {before['producer_epoch']}) and abort what "
-            f"it has written to {count} {'partition' if count == 1 else 'partitions'}"
+            f"{title}: fence its producer ({before['producer_id']}, epoch {before['producer_epoch']}) and abort its "
+            f"writes to {count} {'partition' if count == 1 else 'partitions'}"
         )
         step = Step(
             "transaction.terminate",

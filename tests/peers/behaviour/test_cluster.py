@@ -116,7 +116,7 @@ def test_a_feature_is_lowered_and_raised_again(logctl: Logctl, reference: Refere
     logctl("cluster", "feature-upgrade", "--feature", "group.version=1", "-y")
     assert group_version(logctl) == 1
     already = logctl("cluster", "feature-upgrade", "group.version=1", "-y")
-    assert "group.version is at level 1 already; nothing to do" in already.err
+    assert "group.version is already at level 1; nothing to do" in already.err
 
 
 def test_features_that_cannot_be_changed_so_are_refused(logctl: Logctl) -> None:
@@ -124,7 +124,7 @@ def test_features_that_cannot_be_changed_so_are_refused(logctl: Logctl) -> None:
     assert "has no feature moon.version" in logctl("cluster", "feature-upgrade", "moon.version=1", "-y", code=1).err
     assert "has the form feature=level" in logctl("cluster", "feature-upgrade", "moon.version", code=2).err
     assert "not both" in logctl("cluster", "feature-upgrade", "a=1", "--release", "4.3", code=2).err
-    assert "no feature levels of release 1.0" in logctl("cluster", "feature-upgrade", "--release", "1.0", code=2).err
+    assert "the feature levels of release 1.0" in logctl("cluster", "feature-upgrade", "--release", "1.0", code=2).err
     unsafe = logctl("cluster", "feature-downgrade", "metadata.version=7", "--dry-run", code=1)
     assert "INVALID_UPDATE_VERSION" in unsafe.err
 

@@ -77,9 +77,9 @@ def test_settings_are_put_back_after_a_trigger_was_killed(
     assert own_settings(logctl, name) == {**OWN, "min.cleanable.dirty.ratio": "0.0", "segment.ms": "10000"}
     logctl("config", "set", "--topic", name, "segment.ms=20000")
     restored = logctl("compact", "restore", name, "-y")
-    assert f"segment.ms of topic {name} was changed since the trigger, and stays" in restored.err
+    assert f"segment.ms of topic {name} changed after the compaction trigger, and is kept" in restored.err
     assert own_settings(logctl, name) == {**OWN, "segment.ms": "20000"}
-    assert "no trigger has left its settings behind" in logctl("compact", "restore", name, "-y").err
+    assert "no compaction trigger has left temporary settings behind" in logctl("compact", "restore", name, "-y").err
 
 
 @only("ours")

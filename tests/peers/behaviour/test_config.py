@@ -53,7 +53,7 @@ def test_entries_come_and_go_without_touching_others(logctl: Logctl, topic: str)
     done = logctl("config", "append", "--topic", topic, "cleanup.policy=compact", "-y")
     assert done.err.endswith(f"changed topic {topic}: cleanup.policy=delete,compact\n")
     again = logctl("config", "append", "--topic", topic, "cleanup.policy=compact")
-    assert again.err == f"compact is in cleanup.policy on topic {topic} already; nothing to do\n"
+    assert again.err == f"compact is already in cleanup.policy on topic {topic}; nothing to do\n"
     logctl("config", "subtract", "--topic", topic, "cleanup.policy=delete")
     assert settings(logctl, "--topic", topic) == {"cleanup.policy": "compact"}
     refused = logctl("config", "append", "--topic", topic, "retention.ms=5", code=1)
@@ -195,7 +195,7 @@ def test_what_cannot_be_is_refused_by_name(logctl: Logctl, topic: str) -> None:
     part = logctl("config", "list", "--topic", topic, "--topic", f"{topic}x", "-o", "json", code=4)
     assert [one["name"] for one in part.json["errors"]] == [f"topic {topic}x"]
     assert "every topic would be changed" in logctl("config", "set", "--entity-type", "topics", "a=1", code=2).err
-    assert "is not among the brokers" in logctl("config", "list", "--broker", "77", code=7).err
+    assert "is not running or does not exist" in logctl("config", "list", "--broker", "77", code=7).err
 
 
 SPELT = {"min.cleanable.dirty.ratio": "0.10", "cleanup.policy": "delete, compact", "preallocate": "False"}
@@ -216,4 +216,7 @@ def test_a_value_spelt_otherwise_is_the_same_value(logctl: Logctl, fresh: Fresh,
         f"owner: billing\ntopics: [{{name: {name}, configs: {{min.cleanable.dirty.ratio: 0.10, "
         "cleanup.policy: 'compact , delete', preallocate: False}}]\n"
     )
-    assert "everything is as declared" in logctl("state", "plan", str(file), "--exit-code", "--delete").out
+    assert (
+        "the cluster already matches the declared state"
+        in logctl("state", "plan", str(file), "--exit-code", "--delete").out
+    )

@@ -158,7 +158,7 @@ def test_a_type_that_a_cluster_does_not_have_is_simply_not_there(logctl: Logctl,
 def test_lag_is_told_with_its_age_and_a_verdict(logctl: Logctl, group: Group, reference: ReferenceClients) -> None:
     found = lag(logctl, group.name)
     assert (found["total_lag"], found["state"], found["verdict"]) == (10, "Empty", "stopped")
-    assert found["reason"] == f"{group.topic}-0: no member reads it, and 5 records wait (and 1 more)"
+    assert found["reason"] == f"{group.topic}-0: no member is assigned, and 5 records are unread (and 1 more)"
     assert column(found, "start") == [0, 0]
     assert column(found, "end") == column(found, "log_end") == [COUNT, COUNT]
     age_ms = found["partitions"][0]["time_lag_ms"]
@@ -176,9 +176,9 @@ def test_a_group_that_has_read_everything_is_ok(logctl: Logctl, group: Group) ->
     assert (found["total_lag"], found["verdict"], found["time_lag_ms"]) == (0, "ok", 0)
     table = logctl("group", "lag", group.name).out.splitlines()
     assert table[0] == f"group {group.name}, state Empty, partitions 2, total lag 0"
-    assert table[1] == "ok: everything is read"
+    assert table[1] == "ok: all records are read"
     [_, row] = logctl("group", "lag", group.name, "--summary").out.splitlines()
-    assert re.split(" {2,}", row) == [group.name, "Empty", "2", "0", "0 ms", "ok", "everything is read"]
+    assert re.split(" {2,}", row) == [group.name, "Empty", "2", "0", "0 ms", "ok", "all records are read"]
 
 
 @ONE_NODE
@@ -211,7 +211,7 @@ def test_a_group_that_gets_on_is_told_when_it_will_have_caught_up(logctl: Logctl
     reader.join()
     assert (found["verdict"], found["produce_rate"]) == ("ok", 0)
     first, second = found["partitions"]
-    assert first["reason"].startswith("the lag falls, from ")
+    assert first["reason"].startswith("the lag fell from ")
     assert first["commit_rate"] > 0
     assert first["catch_up_ms"] == pytest.approx(1000 * first["lag"] / first["commit_rate"], rel=0.01)
     assert second["catch_up_ms"] is None
@@ -222,10 +222,10 @@ def test_a_member_that_stands_still_is_stalled(logctl: Logctl, group: Group) -> 
     with group.member():
         looked_once = lag(logctl, group.name)
         assert (looked_once["verdict"], looked_once["commit_rate"]) == (None, None)
-        assert "takes more than one look" in looked_once["reason"]
+        assert "needs more than one sample" in looked_once["reason"]
         found = lag(logctl, group.name, "--for", "1s", "--patience", "500ms")
         assert (found["verdict"], found["commit_rate"], found["produce_rate"]) == ("stalled", 0, 0)
-        assert re.search(r"the position has not moved for \d", found["reason"])
+        assert re.search(r"the committed offset has not moved for \d", found["reason"])
         assert found["partitions"][0]["client_id"] == "desk"
 
 
@@ -234,7 +234,7 @@ def test_what_was_deleted_unread_is_a_warning(logctl: Logctl, group: Group, refe
     reference.admin.delete_records({kafka.TopicPartition(group.topic, 0): 8})
     found = lag(logctl, group.name)
     assert column(found, "verdict") == ["warning", "stopped"]
-    assert found["partitions"][0]["reason"] == "3 records from 5 on were deleted before they were read"
+    assert found["partitions"][0]["reason"] == "3 records from offset 5 on were deleted before they were read"
 
 
 @only("apache", "apache3")
@@ -260,7 +260,7 @@ def test_the_marks_of_transactions_are_no_lag(
     assert (column(found, "end"), column(found, "lag")) == ([COUNT + 2, COUNT], [0, 0])
     assert (column(found, "uncommitted_lag"), found["total_uncommitted_lag"]) == ([1, 0], 1)
     assert column(found, "waits_for") == [f"transaction {transaction}", None]
-    assert found["reason"] == f"everything is read; 1 record waits for transaction {transaction} to end"
+    assert found["reason"] == f"all records are read; 1 record waits for transaction {transaction} to end"
     assert "total lag 0, 1 with open transactions" in logctl("group", "lag", group.name).out
     producer.abort_transaction(20)
     group.committed.put(group.topic, {0: COUNT + 1})
@@ -335,22 +335,25 @@ def test_a_group_is_moved(logctl: Logctl, group: Group, words: tuple[str, ...], 
     done = logctl("group", "reset", group.name, "--topic", group.topic, *words, "-y")
     assert group.committed.look() == {0: new, 1: new}
     if words == ("--shift-by", "100"):
-        assert f"{group.topic}-0 ends at 10: 105 becomes 10" in done.err
+        assert f"{group.topic}-0 ends at offset 10: using 10 instead of 105" in done.err
 
 
 @ONE_NODE
 def test_a_reset_is_previewed_planned_and_can_be_narrowed(logctl: Logctl, group: Group, tmp_path: Path) -> None:
     only_one = "group", "reset", "--group", group.name, "--topic", f"{group.topic}:1", "--to-earliest"
     preview = logctl(*only_one, "--dry-run")
-    assert f"move group {group.name}: {group.topic}-1 5 -> 0 (-5)" in preview.out
+    assert f"reset the offsets of group {group.name}: {group.topic}-1 5 -> 0 (-5)" in preview.out
     assert group.committed.look() == {0: 5, 1: 5}
     plan = tmp_path / "plan.json"
     plan.write_text(logctl(*only_one, "--dry-run", "-o", "json").out)
     logctl("group", "reset", "--plan", str(plan), "-y")
     assert group.committed.look() == {0: 5, 1: 0}
     again = logctl(*only_one, "--execute", "-y")
-    assert f"group {group.name} is at these offsets already" in again.err
-    assert logctl(*only_one[:4], "--all-topics", "--to-current", "-y").err.count("is at these offsets already") == 1
+    assert f"group {group.name} is already at the requested offsets" in again.err
+    assert (
+        logctl(*only_one[:4], "--all-topics", "--to-current", "-y").err.count("is already at the requested offsets")
+        == 1
+    )
 
 
 @ONE_NODE
@@ -436,7 +439,7 @@ def test_positions_are_copied_forgotten_and_the_group_deleted(
     held = reference.admin.list_group_offsets([canary])[canary]
     assert {place.partition: told.offset for place, told in held.items()} == {0: 5, 1: 5}
     again = logctl("group", "clone-offsets", group.name, canary, "-y")
-    assert f"has the committed offsets of {group.name} already" in again.err
+    assert f"already has the committed offsets of {group.name}" in again.err
     logctl("group", "delete-offsets", canary, "--topic", f"{group.topic}:0", "-y")
     assert column(lag(logctl, canary), "partition") == [1]
     logctl("group", "delete", "--matching", f"{canary}*", "-y")
@@ -453,7 +456,7 @@ def test_a_group_that_does_not_exist_is_made_by_a_reset(logctl: Logctl, group: G
         "group", "reset", name, "--all-topics", "--to-latest", "-y", code=1
     ).err
     done = logctl("group", "reset", name, "--topic", f"{group.topic}:0", "--to-latest", "-y")
-    assert f"group {name} does not exist: this makes it" in done.err
+    assert f"group {name} does not exist and will be created" in done.err
     assert Committed(group.cluster.bootstrap, name).look() == {0: COUNT}
 
 
@@ -461,9 +464,9 @@ def test_a_group_that_does_not_exist_is_made_by_a_reset(logctl: Logctl, group: G
 @pytest.mark.parametrize(
     ("words", "sentence"),
     [
-        (("--to-earliest",), "say in which topics"),
-        (("--topic", "t"), "say where to: nothing was named"),
-        (("--topic", "t", "--to-earliest", "--to-latest"), "say where to: 2 places were named"),
+        (("--to-earliest",), "no topic was named"),
+        (("--topic", "t"), "one reset target is required: none was given"),
+        (("--topic", "t", "--to-earliest", "--to-latest"), "one reset target is required: 2 were given"),
         (("--topic", "t:x", "--to-earliest"), "--topic t:x: write TOPIC, or TOPIC:0,1"),
         (("--topic", "t", "--by-duration", "soon"), "'soon' is not a duration"),
         (("--topic", "t", "--to-datetime", "soon"), "'soon' is not a "),

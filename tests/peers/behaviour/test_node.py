@@ -63,23 +63,23 @@ def test_a_node_that_holds_replicas_is_not_decommissioned(
     logctl("topic", "create", name, "--replica-assignment", "1")
     refused = logctl("node", "decommission", "1", "-y", code=5)
     assert "node 1 holds " in refused.err
-    assert "add --drain to move them to the brokers that stay first" in refused.err
+    assert "add --drain to move the replicas to the remaining brokers first" in refused.err
     assert 1 in [one["broker_id"] for one in reference.admin.describe_cluster()["brokers"]]
     assert "node 77 is not in the cluster" in logctl("node", "decommission", "77", "-y", code=1).err
     assert "no node was named" in logctl("node", "drain", code=2).err
 
 
 def test_a_broker_that_has_its_share_gets_no_more_replicas(logctl: Logctl) -> None:
-    assert "has its share; nothing to do" in logctl("node", "fill", "1").err
-    assert "broker 77 is not among the brokers" in logctl("node", "fill", "77", code=1).err
-    assert "broker 77 is not among the brokers" in logctl("node", "demote", "77", code=1).err
+    assert "already has its share of the replicas; nothing to do" in logctl("node", "fill", "1").err
+    assert "broker 77 is not running or does not exist" in logctl("node", "fill", "77", code=1).err
+    assert "broker 77 is not running or does not exist" in logctl("node", "demote", "77", code=1).err
 
 
 @only(OURS, APACHE)
 def test_the_only_broker_has_nowhere_to_move_its_replicas_to(logctl: Logctl, fresh: Callable[[str], str]) -> None:
     logctl("topic", "create", fresh("alone"))
     refused = logctl("node", "drain", "1", "-y", code=5)
-    assert "0 other brokers cannot hold what needs more" in refused.err
+    assert "replicas): only 0 other brokers available" in refused.err
 
 
 @only(OURS3, APACHE3)
@@ -89,5 +89,5 @@ def test_replicas_stay_where_too_few_brokers_would_be_left(
     name = fresh("everywhere")
     logctl("topic", "create", name, "--replica-assignment", "1:2:3")
     refused = logctl("node", "decommission", "3", "--drain", "--dry-run", code=5)
-    assert "2 other brokers cannot hold what needs more: " in refused.err
+    assert "replicas): only 2 other brokers available" in refused.err
     assert [one["replica_nodes"] for one in reference.admin.describe_topics([name])[0]["partitions"]] == [[1, 2, 3]]

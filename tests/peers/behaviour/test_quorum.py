@@ -43,15 +43,15 @@ def test_a_vote_is_given_taken_away_and_given_back(
 ) -> None:
     wait_until(lambda: roles(logctl).get(2) == "observer", "the second controller to follow")
     config = str(second.paths.properties)
-    assert "no address was given at which other voters reach node 2" in logctl("cluster", "quorum-add", "2", code=2).err
+    assert "no controller listener was given for node 2" in logctl("cluster", "quorum-add", "2", code=2).err
     preview = logctl("cluster", "quorum-add", "--config", config, "--dry-run")
     assert "add node 2 to the quorum's voters, at CONTROLLER://127.0.0.1:" in preview.out
     assert roles(logctl)[2] == "observer"
     added = logctl("cluster", "quorum-add", "--config", config)
-    assert "of 2 voters 2 must be alive" in added.err
+    assert "the quorum needs 2 of 2 voters" in added.err
     assert roles(logctl) == {1: "leader", 2: "voter"}
     assert '"id": 2' in reference.script("kafka-metadata-quorum", "describe", "--status")
-    assert "has a vote already" in logctl("cluster", "quorum-add", "--config", config).err
+    assert "is already a voter" in logctl("cluster", "quorum-add", "--config", config).err
     assert "without a confirmation" in logctl("cluster", "quorum-remove", "2", code=5).err
     logctl("cluster", "quorum-remove", "--controller-id", "2", "-y")
     assert roles(logctl)[2] == "observer"
@@ -64,7 +64,7 @@ def test_a_vote_is_given_taken_away_and_given_back(
 @only(APACHE)
 def test_the_only_voter_keeps_its_vote(logctl: Logctl) -> None:
     assert "node 1 is the only voter" in logctl("cluster", "quorum-remove", "1", "-y", code=5).err
-    assert "node 7 has no vote; nothing to do" in logctl("cluster", "quorum-remove", "7").err
+    assert "node 7 is not a voter; nothing to do" in logctl("cluster", "quorum-remove", "7").err
     assert "node 7 does not follow the metadata log" in logctl(
         "cluster", "quorum-add", "7", "--listener", "CONTROLLER://localhost:1", code=1
     ).err

@@ -84,7 +84,7 @@ def test_a_misspelt_user_is_named(logctl: Logctl, fresh: Fresh) -> None:
 def test_a_forgotten_unit_needs_a_confirmation(logctl: Logctl, fresh: Fresh) -> None:
     user = fresh("slow")
     refused = logctl("quota", "set", "--user", user, "producer_byte_rate=10", code=5)
-    assert "was a unit forgotten" in refused.err
+    assert "is a unit missing" in refused.err
     settles(lambda: limits(logctl, "--user", user), {})
     logctl("quota", "set", "--user", user, "producer_byte_rate=10", "-y")
     settles(lambda: limits(logctl, "--user", user), {f"user={user}": {"producer_byte_rate": 10}})
@@ -139,14 +139,14 @@ def test_the_quota_that_applies_is_explained(
 @pytest.mark.parametrize(
     ("arguments", "sentence"),
     [
-        (("set", "producer_byte_rate=1MiB"), "No one was named"),
-        (("set", "--user", "a"), "no limit was named"),
-        (("set", "--user", "a", "producer_byte_rate=fast"), "'fast' is not a number of bytes"),
-        (("set", "--user", "a", "producer_byte_rat=5"), "there is no limit 'producer_byte_rat'"),
-        (("set", "--user", "a", "--ip", "10.0.0.1", "request_percentage=5"), "There is none of user with ip"),
+        (("set", "producer_byte_rate=1MiB"), "no user, client id or IP address was named"),
+        (("set", "--user", "a"), "no quota limit was named"),
+        (("set", "--user", "a", "producer_byte_rate=fast"), "'fast' is not a rate in bytes"),
+        (("set", "--user", "a", "producer_byte_rat=5"), "unknown quota limit 'producer_byte_rat'"),
+        (("set", "--user", "a", "--ip", "10.0.0.1", "request_percentage=5"), "Kafka has no quotas for user with ip"),
         (("set", "--ip", "10.0.0.1", "producer_byte_rate=1MiB"), "cannot be limited for ip 10.0.0.1"),
         (("set", "--user", "a", "--user-defaults", "request_percentage=5"), "exclude each other"),
-        (("unset", "--user", "a", "nonsense"), "there is no limit 'nonsense'"),
+        (("unset", "--user", "a", "nonsense"), "unknown quota limit 'nonsense'"),
         (("import", "/nowhere.yaml"), "/nowhere.yaml cannot be read"),
     ],
 )

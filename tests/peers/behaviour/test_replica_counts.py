@@ -34,7 +34,7 @@ def test_a_topic_gets_more_replicas_and_fewer(logctl: Logctl, fresh: Fresh, refe
     logctl("topic", "alter", name, "--replication-factor", "2", "-y")
     assert replicas(reference, name) == [2, 2]
     refused = logctl("topic", "alter", name, "--replication-factor", "4", "-y", code=5)
-    assert "4 replicas need as many brokers, and 3 are running" in refused.err
+    assert "4 replicas per partition: the number of running brokers is 3" in refused.err
 
 
 def test_a_throttle_that_nobody_removed_is_found_and_the_commands_remove_it(

@@ -84,11 +84,11 @@ def test_an_export_is_as_declared_and_the_same_each_time(
         path = tmp_path / f"state.{form}"
         path.write_bytes(logctl(*narrow, "-o", form).data)
         same = logctl("state", "plan", str(path), "--delete", "--exit-code")
-        assert "everything is as declared" in same.out + same.err
+        assert "the cluster already matches the declared state" in same.out + same.err
     whole = logctl("state", "export")
     (tmp_path / "whole.yaml").write_bytes(whole.data)
     logctl("state", "plan", str(tmp_path / "whole.yaml"), "--exit-code")
-    assert ("acls are left out" in whole.err) is not cluster.offers("DescribeAcls")
+    assert ("acls are not exported" in whole.err) is not cluster.offers("DescribeAcls")
 
 
 @ONE_NODE
@@ -124,7 +124,7 @@ def test_what_state_cannot_change_is_refused_with_what_to_do(logctl: Logctl, tea
     fewer = file_of(team, tmp_path, f"- {{name: {name}, partitions: 1}}\n- {{name: {team}.new}}\n")
     assert "partitions can only be added" in logctl("state", "apply", fewer, code=1).err
     other = file_of(team, tmp_path, f"- {{name: {name}, replication_factor: 2}}\n")
-    assert "have to be reassigned" in logctl("state", "apply", other, code=1).err
+    assert "run `logctl topic alter " in logctl("state", "apply", other, code=1).err
     assert f"{team}.new" not in topics(logctl)
     misspelt = file_of(team, tmp_path, f"- {{name: {name}, configs: {{retention.sm: 1}}}}\n")
     doubted = logctl("state", "apply", misspelt, code=1)

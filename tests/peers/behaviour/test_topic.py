@@ -70,7 +70,7 @@ def test_one_that_exists_keeps_the_others_from_being_created(
     there, other = fresh("there"), fresh("other")
     logctl("topic", "create", there)
     done = logctl("topic", "create", other, there, code=1)
-    assert f"topic {there} exists already" in done.err
+    assert f"topic {there} already exists" in done.err
     assert other not in reference.admin.list_topics()
     logctl("topic", "create", other, there, "--if-not-exists")
     assert other in reference.admin.list_topics()
@@ -193,10 +193,13 @@ def test_partitions_and_settings_are_altered_together(
     assert setting(reference, name, "segment.ms")[1] != "DYNAMIC_TOPIC_CONFIG"
     again = logctl("topic", "alter", name, "--partitions", "3", "--config", "retention.ms=5000000")
     assert again.err == (
-        f"topic {name} has 3 partitions already; nothing to do\n"
-        f"retention.ms is 5000000 on topic {name} already; nothing to do\n"
+        f"topic {name} already has 3 partitions; nothing to do\n"
+        f"retention.ms is already 5000000 on topic {name}; nothing to do\n"
     )
-    assert "can only become more" in logctl("topic", "alter", "--topic", name, "--partitions", "1", code=1).err
+    assert (
+        "partition count cannot be reduced"
+        in logctl("topic", "alter", "--topic", name, "--partitions", "1", code=1).err
+    )
     logctl("topic", "alter", name, "--config", "retention.ms=soon", code=1)
 
 
@@ -223,7 +226,7 @@ def test_a_definition_is_cloned(
     assert setting(reference, target, "segment.ms") == ("90000", "DYNAMIC_TOPIC_CONFIG")
     logctl("topic", "clone", source, other, "--from-bootstrap", cluster.bootstrap, "--partitions", "1")
     assert partitions(reference, other) == 1
-    assert "exists already" in logctl("topic", "clone", source, target, code=1).err
+    assert "already exists" in logctl("topic", "clone", source, target, code=1).err
     assert f"did you mean {source}" in logctl("topic", "clone", f"{source}x", fresh("clone"), code=1).err
 
 
@@ -268,13 +271,13 @@ def test_records_are_trimmed_before_an_offset(logctl: Logctl, fresh: Fresh, refe
     refused = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", code=5)
     assert "add -y" in refused.err
     preview = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "--dry-run")
-    assert re.match(rf"delete 4 records of topic {name}, about [\d,]+ bytes: partition 0 before 4", preview.out)
+    assert re.match(rf"delete 4 records of topic {name}, about [\d,]+ bytes: partition 0 before offset 4", preview.out)
     logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "-y")
     assert start_of(reference, name) == 4
     so = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "-y")
-    assert so.err == f"{name}:0 starts at 4 already; nothing to do\n"
+    assert so.err == f"{name}:0 already starts at offset 4; nothing to do\n"
     beyond = logctl("topic", "trim", name, "--before-offset", "4", "-y", code=1)
-    assert f"{name}:1 ends at 0, so nothing can be cut at 4" in beyond.err
+    assert f"{name}:1 ends at offset 0, so it cannot be trimmed to offset 4" in beyond.err
 
 
 @ONE_NODE
@@ -293,7 +296,7 @@ def test_records_are_trimmed_before_a_moment_or_altogether(
     logctl("topic", "trim", name, "--before", "2h", "-y")
     assert start_of(reference, name) == 3
     whole = logctl("topic", "trim", name, "--to-latest", "-y")
-    assert f"warning: every record of {name}:0 goes" in whole.err
+    assert f"warning: every record of {name}:0 will be deleted" in whole.err
     assert start_of(reference, name) == 6
     fill(logctl, name, 1)
     assert logctl("record", "consume", name, "--from", "beginning", "-n", "1").out == "record 0\n"
@@ -311,7 +314,7 @@ def test_a_file_for_kafka_delete_records_works_for_both(
     assert start_of(reference, name) == 2
     file.write_text(json.dumps({"partitions": [{"topic": name, "partition": 0, "offset": -1}], "version": 1}))
     reference.script("kafka-delete-records", "--offset-json-file", str(file))
-    assert "starts at 5 already" in logctl("topic", "trim", "--offset-json-file", str(file), "-y").err
+    assert "already starts at offset 5" in logctl("topic", "trim", "--offset-json-file", str(file), "-y").err
 
 
 @ONE_NODE
@@ -361,7 +364,7 @@ def test_the_clusters_own_topics_are_safe(logctl: Logctl, internal: str, referen
     assert internal in [one["name"] for one in listed if one["internal"]]
     assert internal not in logctl("topic", "list", "--exclude-internal", "-o", "name").out.split()
     done = logctl("topic", "delete", internal, "-y", code=5)
-    assert f"topic {internal} is the cluster's own\nhint: add --internal" in done.err
+    assert f"topic {internal} is an internal topic\nhint: add --internal" in done.err
     spared = logctl("topic", "delete", "--matching", "__consumer_off*", "-y")
-    assert f"topic {internal} is the cluster's own and is left; nothing to do" in spared.err
+    assert f"topic {internal} is an internal topic and is skipped; nothing to do" in spared.err
     assert internal in reference.admin.list_topics()

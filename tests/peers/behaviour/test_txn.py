@@ -95,7 +95,7 @@ def test_what_cannot_be_meant_is_refused_before_anyone_is_asked(logctl: Logctl) 
     assert "no partition was named" in logctl("txn", "abort", "t", code=2).err
     assert "add --start-offset" in logctl("txn", "abort", "t", "-p", "0", code=2).err
     assert "--start-offset -1" in logctl("txn", "abort", "t", "-p", "0", "--start-offset", "-1", code=2).err
-    assert "--state Open: there is no such state" in logctl("txn", "list", "--state", "Open", code=2).err
+    assert "--state Open: unknown transaction state" in logctl("txn", "list", "--state", "Open", code=2).err
 
 
 # -- on Apache Kafka -------------------------------------------------------------------------------------------------
@@ -118,11 +118,11 @@ def test_an_open_transaction_is_listed_described_and_terminated(
         assert (open_one["producer_id"], open_one["start_offset"]) == (held["producer_id"], 0)
         _filters(logctl, name, held["producer_id"])
         kept = logctl("txn", "abort", topic, "-p", "1", "--start-offset", "0", "-y", code=1)
-        assert f"does not hang: its coordinator knows it: transactional id {name} is Ongoing" in kept.err
+        assert f"is not hanging: the coordinator reports that transactional id {name} is Ongoing" in kept.err
         assert logctl("txn", "find-hanging", topic, "--older-than", "1ms", "-o", "name").out == ""
         assert "no terminal to ask at" in logctl("txn", "terminate", name, code=5).err
         logctl("txn", "terminate", name, "-y")
-    assert f"{name} has no transaction open: it is CompleteAbort" in logctl("txn", "terminate", name, "-y").err
+    assert f"{name} has no open transaction: its state is CompleteAbort" in logctl("txn", "terminate", name, "-y").err
     after = logctl("txn", "describe", name, "-o", "json").json["transactions"][0]
     assert (after["state"], after["partitions"], after["open_ms"]) == ("CompleteAbort", [], None)
     assert after["producer_epoch"] > held["producer_epoch"]

@@ -32,7 +32,7 @@ def test_a_user_comes_changes_and_goes(
     name, secret = fresh("alice"), tmp_path / "password"
     logctl("user", "create", name, "--password", "-", stdin=f"{CANARY}\n")
     settles(lambda: seen_by(reference, name), {"SCRAM-SHA-256": 8192})
-    assert "exists already" in logctl("user", "create", name, "--password", "-", stdin="x", code=1).err
+    assert "already exists" in logctl("user", "create", name, "--password", "-", stdin="x", code=1).err
     secret.write_text(f"{CANARY}\n")
     secret.chmod(0o644)
     another = "user", "alter", name, "--mechanism", "scram-sha-512", "--iterations", "4096"
@@ -109,13 +109,13 @@ def test_the_password_is_in_no_output_plan_or_journal(logctl: Logctl, fresh: Fre
     ("arguments", "sentence"),
     [
         (("create", "--password", "env:X"), "no user was named"),
-        (("create", "a", "--password", CANARY), "a password is not written where others can read it"),
+        (("create", "a", "--password", CANARY), "a literal password is not accepted"),
         (("create", "a", "--password", "env:NOT_SET_AT_ALL"), "NOT_SET_AT_ALL is not set"),
         (("create", "a", "--password", "file:/nowhere"), "/nowhere cannot be read"),
         (("create", "a"), "there is no terminal to ask at"),
         (("create", "a", "--password", "-"), "the password is empty"),
-        (("create", "a", "--password", "-", "--iterations", "100"), "Kafka takes 4096 to 16384"),
-        (("create", "a", "--password", "-", "--mechanism", "plain"), "'PLAIN' is no mechanism"),
+        (("create", "a", "--password", "-", "--iterations", "100"), "Kafka accepts 4096 to 16384"),
+        (("create", "a", "--password", "-", "--mechanism", "plain"), "'PLAIN' is not a SCRAM mechanism"),
         (("delete",), "no user was named"),
     ],
 )
