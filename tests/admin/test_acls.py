@@ -99,7 +99,7 @@ def test_apaches_spellings_are_understood(what: str, given: str, word: str) -> N
     [
         (rule("alice"), "'alice' is not a valid principal"),
         (rule("User:"), "is not a valid principal"),
-        (rule(name=""), "which topic"),
+        (rule(name=""), "needs a topic name"),
         (rule(operation="cluster-action"), "cluster-action does not apply to a topic"),
         (rule(operation="write", kind="group"), "write does not apply to a group"),
         (rule(pattern="match"), "literal or prefixed"),

@@ -266,7 +266,7 @@ def test_a_node_that_has_left_cannot_be_brought_back_by_undo() -> None:
     after = snapshot(topic("a", partition(0, 2, 1)), alive=dict.fromkeys((1, 2, 3)))._replace(states=states)
     with pytest.raises(OperationFailed, match="1ngc cannot be undone") as refused:
         TakeBack(record).plan(after)
-    assert "to the others (1, 2): node 4 has left the cluster" in refused.value.message
+    assert "to other brokers (1, 2): node 4 has left the cluster" in refused.value.message
     assert "remove node 4 from the quorum's voters: node 4 has left the cluster" in refused.value.message
 
 

@@ -103,7 +103,7 @@ WRONG = {
     ),
     "operation of another resource": (
         "owner: a\nacls:\n- {principal: 'User:a', resource_type: group, resource_name: x, operation: write}\n",
-        r"1.yaml:3: acls\[0\]: write does not apply to a group",
+        r"1.yaml:3: acls\[0\]: operation write does not apply to a group",
     ),
     "principal": (
         "owner: a\nacls:\n- {principal: a, resource_type: group, resource_name: x, operation: read}\n",
