@@ -1,10 +1,11 @@
-"""Makes `surface.json` and `data.tar.xz` anew from a checkout of the released version.
+"""Writes `surface.json` and `data.tar.xz` of a release, by running that release.
 
-    git archive --prefix=released/ 8702f73 | tar x -C /tmp
-    python tests/released/make.py /tmp/released
+    git archive --prefix=released/ fc9c3c0 | tar x -C ..
+    python3 -m venv ../released/.venv && ../released/.venv/bin/pip install '../released[test]'
+    python tests/released/make.py fc9c3c0 ../released
 
-The version is installed into a virtual environment beside the checkout. Its nodes take the ports 9590 to 9593 and 19591
-to 19593 of this machine while they write.
+The folder of each release has a `write_data.py`, which lists the content of the archive. Its nodes listen on the ports
+9590 to 9597, and on those ports plus 10000.
 """
 
 from __future__ import annotations
@@ -13,39 +14,29 @@ import os
 import subprocess
 import sys
 import tarfile
-import venv
+import tempfile
 from pathlib import Path
 
-HERE = Path(__file__).parent
-WRITERS_NEED = ("confluent-kafka>=2.6",)
+HERE = Path(__file__).parent.resolve()
 
 
-def make(checkout: Path) -> None:
-    home = checkout.with_name(f"{checkout.name}-venv")
-    python = str(home / "bin" / "python")
-    venv.create(home, with_pip=True)
-    subprocess.run([python, "-m", "pip", "install", "-q", str(checkout), "pytest", *WRITERS_NEED], check=True)
-    surface = subprocess.run([python, HERE / "surface.py"], check=True, capture_output=True).stdout
-    (HERE / "surface.json").write_bytes(surface)
-    folder = checkout.with_name(f"{checkout.name}-data")
-    env = {**os.environ, "PYTHONPATH": str(checkout / "tests")}
-    subprocess.run([python, HERE / "write_data.py", str(folder)], check=True, env=env)
-    pack(folder)
+def make(release: Path, checkout: Path) -> None:
+    python = checkout / ".venv" / "bin" / "python"
+    surface = subprocess.run([python, HERE / "surface.py"], check=True, stdout=subprocess.PIPE).stdout
+    (release / "surface.json").write_bytes(surface)
+    env = {**os.environ, "PYTHONPATH": os.pathsep.join([str(checkout / "tests"), str(HERE.parent)])}
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run([python, release / "write_data.py", folder], check=True, env=env)
+        with tarfile.open(release / "data.tar.xz", "w:xz", preset=9) as archive:
+            for path in sorted(Path(folder).iterdir()):
+                archive.add(path, path.name, filter=_without_owner)
 
 
-def pack(folder: Path) -> None:
-    """What is in the folder, without files that only running nodes have."""
-    with tarfile.open(HERE / "data.tar.xz", "w:xz", preset=9) as archive:
-        for path in sorted(folder.iterdir()):
-            archive.add(path, path.name, filter=_nobody)
-
-
-def _nobody(entry: tarfile.TarInfo) -> tarfile.TarInfo:
-    """Without the name of the user who made it."""
+def _without_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     entry.uid = entry.gid = 0
     entry.uname = entry.gname = ""
     return entry
 
 
 if __name__ == "__main__":
-    make(Path(sys.argv[1]).resolve())
+    make(HERE / sys.argv[1], Path(sys.argv[2]).resolve())

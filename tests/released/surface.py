@@ -14,9 +14,10 @@ import json
 import sys
 from collections.abc import Iterator
 from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Any, get_type_hints
 
 import typer
 
@@ -36,6 +37,7 @@ def surface() -> dict[str, Any]:
         "health_checks": list(_module("admin.nodes.checks", "admin.checks").CHECKS),
         "python": _python_names(),
         "pytest": _pytest_plugin(),
+        **(_playbook_language() if find_spec("logctl.admin.playbooks") else {}),
     }
 
 
@@ -160,9 +162,9 @@ def _environment() -> list[str]:
 
 def _settings() -> dict[str, dict[str, str | None]]:
     """Names and defaults of what can be set, by what it is set for; and the client properties that are acted on."""
-    node = _module("engine.catalogue").broker_settings()
+    node = _module("engine.config.catalogue", "engine.catalogue").broker_settings()
     found = {"node": {name: setting.default for name, setting in node.items()}}
-    found["shorthands"] = dict(_module("engine.settings").SHORTHANDS)
+    found["shorthands"] = dict(_module("engine.config.settings", "engine.settings").SHORTHANDS)
     for kind in ("topic", "group", "metrics"):
         found[kind] = dict.fromkeys(_module(f"engine.controller.{kind}_configs").CATALOGUE)
     properties = _module("admin.contexts.property_names", "admin.property_names")
@@ -174,6 +176,32 @@ def _plan_actions() -> list[str]:
     """Names of the steps that plans and the journal may hold: 'topic.create'."""
     modules = _module("admin.changes.executor", "admin.executor").MODULES
     return sorted(f"{noun}.{name}" for noun, module in modules.items() for name in import_module(module).ACTIONS)
+
+
+# -- playbooks ---------------------------------------------------------------------------------------------------------
+
+
+def _playbook_language() -> dict[str, Any]:
+    """Fields of files and steps, step kinds, the arguments of each change, and the facts that expressions read."""
+    schema = _module("admin.playbooks.schema").playbook_schema()
+    step = schema["$defs"]["step"]
+    kinds = _module("admin.playbooks.reader").STEP_KINDS
+    facts = _module("admin.playbooks.facts").FACTS
+    return {
+        "playbook_fields": dict([*_fields(schema), *_fields(step, "step")]),
+        "playbook_steps": {
+            name: {"fields": sorted(kind.fields), "required": " ".join(sorted(kind.needs))}
+            for name, kind in kinds.items()
+        },
+        "playbook_changes": {
+            rule["if"]["properties"]["change"]["const"]: dict(_fields(rule["then"]["properties"]["with"]))
+            for rule in step["allOf"]
+        },
+        "playbook_facts": {
+            name: {field: inspect.formatannotation(hint) for field, hint in get_type_hints(fact).items()}
+            for name, fact in facts.items()
+        },
+    }
 
 
 # -- Python ------------------------------------------------------------------------------------------------------------

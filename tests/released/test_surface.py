@@ -1,4 +1,4 @@
-"""What the released version offered to programs is still there: `surface.json`, made from it by `make.py`."""
+"""Everything that a release offered to programs still exists. `make.py` writes the `surface.json` of a release."""
 
 from __future__ import annotations
 
@@ -13,12 +13,14 @@ from typing import Any, Final
 import pytest
 
 HERE: Final = Path(__file__).parent
-RELEASED: Final = json.loads((HERE / "surface.json").read_text(encoding="utf-8"))
+RELEASES: Final = {path.parent.name: json.loads(path.read_bytes()) for path in sorted(HERE.glob("*/surface.json"))}
+pytestmark = pytest.mark.xdist_group("released-surface")
 
 ON_PURPOSE: Final = {
     "record offsets: --time: default": "max-timestamp as before; latest on a cluster that refuses max-timestamp",
     "user create: --mechanism: default": "the enabled SCRAM mechanisms; SCRAM-SHA-256 as before where none is",
     "user alter: --mechanism: default": "every mechanism that the user has, so that the old password stops working",
+    "node install: --run-as: default": "an installed node keeps its user; a new node runs as logctl, as before",
     "--log-format: default": "a folder remembers the format that its nodes were started with; text where it has none",
     "--pattern: default": "literal as before, but a name such as ord* is refused unless --pattern says what it means",
     "--resource-pattern-type: default": "another spelling of --pattern",
@@ -35,17 +37,21 @@ def today() -> Any:
     return json.loads(done.stdout)
 
 
-@pytest.mark.parametrize("section", [name for name in RELEASED if name not in ("json", "csv")])
-def test_nothing_that_was_released_is_missing(today: Any, section: str) -> None:
-    lost = [one for one in _lost(RELEASED[section], today[section]) if not _reason(one)]
-    assert not lost
+@pytest.fixture(params=RELEASES)
+def released(request: pytest.FixtureRequest) -> Any:
+    return RELEASES[request.param]
 
 
-def test_no_command_asks_for_more_than_it_did(today: Any) -> None:
+def test_nothing_that_was_released_is_missing(released: Any, today: Any) -> None:
+    sections = {name: section for name, section in released.items() if name not in ("json", "csv")}
+    assert not [difference for difference in _lost(sections, today) if not _reason(difference)]
+
+
+def test_no_command_asks_for_more_than_it_did(released: Any, today: Any) -> None:
     """Nothing is required, has to be one of a few words, or takes no value any more, where that was not so."""
     wrong = []
     for command, parameters in today["commands"].items():
-        before = RELEASED["commands"].get(command, parameters)
+        before = released["commands"].get(command, parameters)
         for name, facts in parameters.items():
             stricter = ("required",) if name not in before else ("required", "choices", "flag")
             wrong += [
@@ -54,9 +60,9 @@ def test_no_command_asks_for_more_than_it_did(today: Any) -> None:
     assert not wrong
 
 
-def test_each_field_of_json_is_there_and_of_the_types_it_was(today: Any) -> None:
+def test_each_field_of_json_is_there_and_of_the_types_it_was(released: Any, today: Any) -> None:
     wrong = []
-    for command, fields in RELEASED["json"].items():
+    for command, fields in released["json"].items():
         for field, types in fields.items():
             now = today["json"].get(command, {}).get(field, [])
             if not now or any(one not in types and not one.startswith('"') for one in now):
@@ -66,14 +72,14 @@ def test_each_field_of_json_is_there_and_of_the_types_it_was(today: Any) -> None
     assert not wrong
 
 
-def test_columns_of_csv_keep_their_places(today: Any) -> None:
+def test_columns_of_csv_keep_their_places(released: Any, today: Any) -> None:
     """New ones come after them."""
-    now = {command: today["csv"].get(command, [])[: len(titles)] for command, titles in RELEASED["csv"].items()}
-    assert now == RELEASED["csv"]
+    now = {command: today["csv"].get(command, [])[: len(titles)] for command, titles in released["csv"].items()}
+    assert now == released["csv"]
 
 
 def test_every_difference_that_is_excused_is_one(today: Any) -> None:
-    found = {_reason(one) for section in RELEASED for one in _lost(RELEASED[section], today[section])}
+    found = {_reason(one) for released in RELEASES.values() for one in _lost(released, today)}
     assert set(ON_PURPOSE.values()) <= found
 
 

@@ -1,23 +1,14 @@
-"""Today's code opens what the released version has written: `data.tar.xz`, made by `make.py`."""
+"""The current code opens the data of release 8702f73; `8702f73/write_data.py` lists it."""
 
 from __future__ import annotations
 
-import fcntl
 import json
-import os
-import subprocess
-import sys
-import tarfile
-import tempfile
-from collections import defaultdict
 from collections.abc import Iterator
-from contextlib import contextmanager
-from pathlib import Path
 from typing import Any, Final
 
 import pytest
 from confluent_kafka import Consumer, TopicPartition
-from support.command_runner import CommandResult, run_command
+from released.archives import Opened, opened
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
@@ -26,12 +17,9 @@ from logctl.wire import errors
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, build_batch
 
+RELEASE = "8702f73"
 ONE, THREE = "127.0.0.1:9590", "127.0.0.1:9591"
 """Where the clusters were made: their ports are in nodes.json, in the metadata log, in contexts and in the journal."""
-
-OF_THE_START: Final = {"leader", "leader_epoch", "isr", "offline", "elr", "last_known_elr", "coordinator"}
-VARY: Final = {*OF_THE_START, "journal", "documentation"}
-"""Fields that are another when nodes have started, in another folder, or as wording improves."""
 
 PATTERN: Final = "names are taken literally; a pattern needs --matching, so that nothing is deleted by mistake"
 ASKED: Final = "what cannot be taken back is asked about wherever it is done; -y goes ahead"
@@ -49,79 +37,15 @@ CORRECTED: Final = {
 """Lines that end otherwise than they did, on purpose: the exit code, and why."""
 
 
-class Opened:
-    """A data folder that today's nodes run in. `before`: what commands print before a test has changed anything."""
-
-    def __init__(self, folder: Path, name: str, address: str) -> None:
-        self.folder = folder
-        self.address = address
-        self._data = str(folder / name)
-        home = folder / "home" / name
-        kept = {name: value for name, value in os.environ.items() if not name.startswith("LOGCTL_")}
-        self._env = {**kept, "XDG_CONFIG_HOME": str(home / "config"), "XDG_STATE_HOME": str(home / "state")}
-        self._answers = folder / "answers" / name
-        self.before: dict[str, Any] = {}
-
-    def __call__(self, *arguments: str, stdin: bytes = b"", bootstrap: bool = True) -> str:
-        done = self.run(*arguments, stdin=stdin, bootstrap=bootstrap)
-        assert done.code == 0, done
-        return str(done.out)
-
-    def run(self, *arguments: str, stdin: bytes = b"", bootstrap: bool = True) -> CommandResult:
-        env = {**self._env, "LOGCTL_BOOTSTRAP_SERVER": self.address} if bootstrap else self._env
-        return run_command(*arguments, stdin=stdin, env=env)
-
-    def json(self, *arguments: str) -> Any:
-        return json.loads(self(*arguments, "-o", "json"))
-
-    def released(self) -> dict[str, Any]:
-        """What the released version printed, by name."""
-        return {path.stem: json.loads(path.read_bytes()) for path in sorted(self._answers.iterdir())}
-
-    def start(self, *more: str) -> None:
-        keep = "offsets.retention.minutes=2147483647"
-        self._local("up", "--detach", "-c", keep, *more)
-        for name, asked in self.released().items():
-            if "records" in asked:
-                lines = self(*asked["arguments"], "-o", "json").splitlines()
-                self.before[name] = [json.loads(line) for line in lines]
-            else:
-                self.before[name] = self.json(*asked["arguments"])
-
-    def stop(self) -> None:
-        self._local("down")
-
-    def _local(self, *arguments: str) -> None:
-        """In a process of its own, as nodes outlive the command that starts them."""
-        command = [sys.executable, "-m", "logctl", *arguments, "--data", self._data]
-        done = subprocess.run(command, env=self._env, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, done.stderr
-
-
-@contextmanager
-def opened(folder: Path, name: str, address: str, *more: str) -> Iterator[Opened]:
-    """One run of the tests at a time has the ports."""
-    with open(Path(tempfile.gettempdir(), f"logctl-released-{os.getuid()}-{name}"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        with tarfile.open(Path(__file__).with_name("data.tar.xz")) as archive:
-            archive.extractall(folder, filter="data")
-        cluster = Opened(folder, name, address)
-        try:
-            cluster.start(*more)
-            yield cluster
-        finally:
-            cluster.stop()
-
-
 @pytest.fixture(scope="module")
 def one(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Opened]:
-    with opened(tmp_path_factory.mktemp("one"), "one", ONE, "--port", "9590") as cluster:
+    with opened(RELEASE, tmp_path_factory.mktemp("one"), "one", ONE, "--port", "9590") as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="module")
 def three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Opened]:
-    with opened(tmp_path_factory.mktemp("three"), "three", THREE) as cluster:
+    with opened(RELEASE, tmp_path_factory.mktemp("three"), "three", THREE) as cluster:
         yield cluster
 
 
@@ -137,37 +61,9 @@ def either(request: pytest.FixtureRequest) -> Opened:
 # -- what is there -----------------------------------------------------------------------------------------------------
 
 
-def test_every_record_is_read_as_it_was_written(either: Opened) -> None:
-    topics = {name: asked["records"] for name, asked in either.released().items() if "records" in asked}
-    assert sum(map(len, topics.values())) >= 1000
-    for name, records in topics.items():
-        assert _by_partition(either.before[name]) == _by_partition(records), name
-
-
-def _by_partition(records: list[Any]) -> dict[int, list[Any]]:
-    found = defaultdict(list)
-    for record in records:
-        found[record["partition"]].append(record)
-    return found
-
-
-def test_commands_find_what_the_released_version_found(either: Opened) -> None:
-    asked = {name: one["document"] for name, one in either.released().items() if "document" in one}
-    differences = [line for name, document in asked.items() for line in _lost(document, either.before[name], name)]
-    assert not differences
-
-
-def _lost(released: Any, today: Any, path: str) -> Iterator[str]:
-    """Values that are missing or others; fields may have been added."""
-    if isinstance(released, dict) and isinstance(today, dict):
-        for name, value in released.items():
-            if name not in VARY:
-                yield from _lost(value, today.get(name, "missing"), f"{path}.{name}")
-    elif isinstance(released, list) and isinstance(today, list) and len(released) == len(today):
-        for number, (value, now) in enumerate(zip(released, today, strict=True)):
-            yield from _lost(value, now, f"{path}[{number}]")
-    elif released != today:
-        yield f"{path} was {released!r} and is {today!r}"
+def test_records_and_listings_are_those_of_the_release(either: Opened) -> None:
+    assert sum(len(answer.get("records", ())) for answer in either.released().values()) >= 1000
+    assert not either.changed_answers()
 
 
 def test_commands_end_with_the_exit_codes_they_had(one: Opened) -> None:

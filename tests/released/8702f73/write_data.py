@@ -1,6 +1,6 @@
 """Writes folders of data with the released logctl: one node, three nodes, and what an operator keeps beside them.
 
-    python tests/released/write_data.py FOLDER
+    python tests/released/8702f73/write_data.py FOLDER
 
 FOLDER/
   one/             the data folder of a node that was stopped in order
@@ -19,21 +19,18 @@ import json
 import os
 import shutil
 import signal
-import subprocess
 import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import yaml
 from confluent_kafka import Consumer, TopicPartition
+from released.shell import KEEP, Shell
 from support.killed_commands import Kill, KillableCommands
 
 ONE, THREE = 9590, 9591
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
-KEEP = ("--config", "retention.ms=-1")
-SETTINGS = ("offsets.topic.num.partitions=2", "group.initial.rebalance.delay.ms=0")
 ASKED = {
     "topics": ("topic", "describe"),
     "partitions": ("partition", "list"),
@@ -82,39 +79,6 @@ context show missing
 """Whose exit codes are kept: one for each way to end that one node can show."""
 
 
-class Shell:
-    """Commands of the released version on one cluster."""
-
-    def __init__(self, home: Path, port: int) -> None:
-        self.address = f"127.0.0.1:{port}"
-        self.env = {
-            **os.environ,
-            "XDG_CONFIG_HOME": str(home / "config"),
-            "XDG_STATE_HOME": str(home / "state"),
-            "LOGCTL_BOOTSTRAP_SERVER": self.address,
-        }
-
-    def __call__(self, *arguments: str, given: str = "") -> str:
-        done = self._run(*arguments, given=given)
-        if done.returncode:
-            raise SystemExit(f"{' '.join(arguments)}: exit code {done.returncode}\n{done.stderr}")
-        return done.stdout
-
-    def code(self, *arguments: str) -> int:
-        return self._run(*arguments).returncode
-
-    def _run(self, *arguments: str, given: str = "") -> subprocess.CompletedProcess[str]:
-        command = [sys.executable, "-P", "-m", "logctl", *arguments]  # -P: not the logctl of this folder
-        return subprocess.run(command, input=given, env=self.env, capture_output=True, text=True, check=False)
-
-    def json(self, *arguments: str) -> Any:
-        return json.loads(self(*arguments, "-o", "json"))
-
-    def up(self, data: Path, *more: str) -> None:
-        settings = [word for setting in SETTINGS for word in ("-c", setting)]
-        self("up", "--data", str(data), "--port", self.address.rpartition(":")[2], "--detach", *settings, *more)
-
-
 def write(folder: Path) -> None:
     one, three = Shell(folder / "home" / "one", ONE), Shell(folder / "home" / "three", THREE)
     one.up(folder / "one")
@@ -126,7 +90,7 @@ def write(folder: Path) -> None:
         one("config", "set", "--broker-defaults", "message.max.bytes=2000000")
         _kept_by_the_operator(one, folder)
         _deleted(one)
-        _answers(one, folder / "answers" / "one", *ASKED)
+        one.save_answers(folder / "answers" / "one", ASKED)
     finally:
         one("down", "--data", str(folder / "one"))
     _exit_codes(folder)
@@ -134,7 +98,8 @@ def write(folder: Path) -> None:
     try:
         _records(three, "--replication-factor", "3")
         _groups(three)
-        _answers(three, folder / "answers" / "three", "topics", "settings", "offsets", "groups")
+        commands = {name: ASKED[name] for name in ("topics", "settings", "offsets", "groups")}
+        three.save_answers(folder / "answers" / "three", commands)
         _kill_one(three, folder / "three")
     finally:
         three("down", "--data", str(folder / "three"))
@@ -217,19 +182,6 @@ def _kill_one(shell: Shell, data: Path) -> None:
     os.kill(victim["pid"], signal.SIGKILL)
 
 
-def _answers(shell: Shell, folder: Path, *names: str) -> None:
-    folder.mkdir(parents=True)
-    for name in names:
-        found = {"arguments": ASKED[name], "document": shell.json(*ASKED[name])}
-        (folder / f"{name}.json").write_text(json.dumps(found), encoding="utf-8")
-    topics = [topic["name"] for topic in shell.json("topic", "list")["topics"] if not topic["internal"]]
-    for topic in topics:
-        arguments = ("record", "consume", topic)
-        records = [json.loads(line) for line in shell(*arguments, "-o", "json").splitlines()]
-        found = {"arguments": arguments, "records": records}
-        (folder / f"records-{topic}.json").write_text(json.dumps(found), encoding="utf-8")
-
-
 def _exit_codes(folder: Path) -> None:
     """On a copy, which what succeeds may change."""
     copy, shell = folder / "copy", Shell(folder / "copy" / "home", ONE)
@@ -252,7 +204,4 @@ def _wait(condition: Callable[[], bool], what: str) -> None:
 
 
 if __name__ == "__main__":
-    target = Path(sys.argv[1])
-    shutil.rmtree(target, ignore_errors=True)
-    target.mkdir(parents=True)
-    write(target)
+    write(Path(sys.argv[1]))

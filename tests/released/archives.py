@@ -1,0 +1,123 @@
+"""Unpacks the data of a release, and runs the current code on it."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+import subprocess
+import sys
+import tarfile
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Final
+
+from released.shell import STORED_FOLDER
+from support.command_runner import CommandResult, run_command
+
+OF_THE_START: Final = {"leader", "leader_epoch", "isr", "offline", "elr", "last_known_elr", "coordinator"}
+VARY: Final = {*OF_THE_START, "journal", "documentation"}
+"""Fields that are another when nodes have started, in another folder, or as wording improves."""
+
+
+class Opened:
+    """A data folder that today's nodes run in. `before`: what commands print before a test has changed anything."""
+
+    def __init__(self, folder: Path, name: str, address: str | None) -> None:
+        """Without an address, commands use the current context."""
+        self.folder = folder
+        self.address = address
+        self._data = str(folder / name)
+        home = folder / "home" / name
+        kept = {name: value for name, value in os.environ.items() if not name.startswith("LOGCTL_")}
+        self._env = {**kept, "XDG_CONFIG_HOME": str(home / "config"), "XDG_STATE_HOME": str(home / "state")}
+        self._answers = folder / "answers" / name
+        self.before: dict[str, Any] = {}
+
+    def __call__(self, *arguments: str, stdin: bytes = b"", bootstrap: bool = True) -> str:
+        done = self.run(*arguments, stdin=stdin, bootstrap=bootstrap)
+        assert done.code == 0, done
+        return str(done.out)
+
+    def run(self, *arguments: str, stdin: bytes = b"", bootstrap: bool = True) -> CommandResult:
+        env = {**self._env, "LOGCTL_BOOTSTRAP_SERVER": self.address} if bootstrap and self.address else self._env
+        return run_command(*arguments, stdin=stdin, env=env)
+
+    def json(self, *arguments: str) -> Any:
+        return json.loads(self(*arguments, "-o", "json"))
+
+    def released(self) -> dict[str, Any]:
+        """What the released version printed, by name."""
+        return {path.stem: json.loads(path.read_bytes()) for path in sorted(self._answers.iterdir())}
+
+    def changed_answers(self) -> list[str]:
+        """Where documents and records, read right after the start, differ from those of the release."""
+        changed = []
+        for name, answer in self.released().items():
+            if "document" in answer:
+                changed += differences(answer["document"], self.before[name], name)
+            elif _by_partition(answer["records"]) != _by_partition(self.before[name]):
+                changed.append(f"{name} were {answer['records']} and are {self.before[name]}")
+        return changed
+
+    def start(self, *more: str) -> None:
+        keep = "offsets.retention.minutes=2147483647"
+        self._local("up", "--detach", "-c", keep, *more)
+        for name, asked in self.released().items():
+            if "records" in asked:
+                lines = self(*asked["arguments"], "-o", "json").splitlines()
+                self.before[name] = [json.loads(line) for line in lines]
+            else:
+                self.before[name] = self.json(*asked["arguments"])
+
+    def stop(self) -> None:
+        self._local("down")
+
+    def _local(self, *arguments: str) -> None:
+        """In a process of its own, as nodes outlive the command that starts them."""
+        command = [sys.executable, "-m", "logctl", *arguments, "--data", self._data]
+        done = subprocess.run(command, env=self._env, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stderr
+
+
+def unpack(release: str, folder: Path) -> None:
+    """Settings, contexts and client properties hold absolute paths, which are pointed at the folder."""
+    with tarfile.open(Path(__file__).with_name(release) / "data.tar.xz") as archive:
+        archive.extractall(folder, filter="data")
+    for pattern in ("*/options.json", "*/tls/admin.properties", "home/*/config/logctl/contexts.yaml"):
+        for path in folder.glob(pattern):
+            path.write_bytes(path.read_bytes().replace(STORED_FOLDER, bytes(folder)))
+
+
+@contextmanager
+def opened(release: str, folder: Path, name: str, address: str | None, *more: str) -> Iterator[Opened]:
+    """One run of the tests at a time has the ports."""
+    with open(Path(tempfile.gettempdir(), f"logctl-released-{os.getuid()}-{name}"), "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        unpack(release, folder)
+        cluster = Opened(folder, name, address)
+        try:
+            cluster.start(*more)
+            yield cluster
+        finally:
+            cluster.stop()
+
+
+def differences(released: Any, today: Any, path: str) -> Iterator[str]:
+    """Values that are missing or others; fields may have been added."""
+    if isinstance(released, dict) and isinstance(today, dict):
+        for name, value in released.items():
+            if name not in VARY:
+                yield from differences(value, today.get(name, "missing"), f"{path}.{name}")
+    elif isinstance(released, list) and isinstance(today, list) and len(released) == len(today):
+        for number, (value, now) in enumerate(zip(released, today, strict=True)):
+            yield from differences(value, now, f"{path}[{number}]")
+    elif released != today:
+        yield f"{path} was {released!r} and is {today!r}"
+
+
+def _by_partition(records: list[Any]) -> list[Any]:
+    """Keeps the order within each partition."""
+    return sorted(records, key=lambda record: record["partition"])
