@@ -13,6 +13,7 @@ from importlib import import_module
 from typing import Any, Final
 
 import typer
+from typer.core import TyperGroup
 
 from logctl.cli.shell.apache_options import translated
 from logctl.cli.shell.exits import Exit, exit_code_for
@@ -50,6 +51,30 @@ COMMANDS: Final = {
     "apache": "logctl.cli.apache.link",
 }
 """First word -> the module whose `register(app)` adds it to the app."""
+
+HEADINGS: Final = {
+    "Run nodes": ("up", "down", "node", "engine"),
+    "Monitor a cluster": ("dash", "observe", "cluster"),
+    "Topics, records and consumers": ("topic", "record", "group", "txn", "config"),
+    "Partitions and storage": ("partition", "reassign", "logdir", "compact"),
+    "Security and quotas": ("user", "token", "acl", "quota", "tls"),
+    "Automate and review changes": ("playbook", "state", "audit"),
+    "Set up logctl": ("context", "completion", "apache"),
+}
+"""Heading in `logctl --help` -> the commands below it."""
+
+
+class _GroupedHelp(TyperGroup):
+    """Lists the commands under HEADINGS. Typer's own panels need Rich, which is slow to import."""
+
+    def format_commands(self, ctx: Any, formatter: Any) -> None:
+        grouped = {word for words in HEADINGS.values() for word in words}
+        others = tuple(word for word in self.commands if word not in grouped)
+        width = max(map(len, self.commands))
+        for heading, words in {**HEADINGS, "Other commands": others}.items():
+            if rows := [(word.ljust(width), self.commands[word].short_help) for word in words if word in self.commands]:
+                with formatter.section(heading):
+                    formatter.write_dl(rows)
 
 
 def build(arguments: Sequence[str]) -> typer.Typer:
@@ -92,7 +117,8 @@ def whole() -> typer.Typer:
 def _bare() -> typer.Typer:
     app = typer.Typer(
         name="logctl",
-        help="A durable log that speaks the Kafka protocol, and the suite that administers any cluster that does.",
+        cls=_GroupedHelp,
+        help="Run Kafka-compatible brokers, and administer any Kafka-compatible cluster.",
         no_args_is_help=True,
         add_completion=False,
         rich_markup_mode=None,

@@ -149,7 +149,7 @@ DeleteAcls                   | acl revoke
 DescribeConfigs              | config list, config get, config diff, topic describe
 AlterReplicaLogDirs          | logdir move
 DescribeLogDirs              | logdir list, topic size, cluster health
-CreatePartitions             | topic add-partitions
+CreatePartitions             | topic alter
 CreateDelegationToken        | token create
 RenewDelegationToken         | token renew
 ExpireDelegationToken        | token expire
@@ -158,7 +158,7 @@ DeleteGroups                 | group delete
 ElectLeaders                 | partition elect
 IncrementalAlterConfigs      | config set, config unset, config append, config subtract
 AlterPartitionReassignments  | reassign execute, reassign cancel, partition move, node drain, node decommission
-ListPartitionReassignments   | reassign status, partition moves, cluster health, node drain
+ListPartitionReassignments   | reassign status, cluster health, node drain
 UnregisterBroker             | node decommission
 OffsetDelete                 | group delete-offsets
 DescribeClientQuotas         | quota list, quota explain

@@ -41,7 +41,7 @@ EXCUSED = {
                 for verb in ("plan", "show", "execute", "status", "verify", "cancel", "rollback", "list")
             ),
             *(f"reassign throttle {verb}" for verb in ("show", "set", "clear")),
-            *("topic set-rf", "partition transfer-leader", "node undrain"),
+            *("partition transfer-leader", "node undrain"),
         ),
         "it needs clusters of its own: tests/cluster/test_moving_data.py",
     ),

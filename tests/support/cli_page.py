@@ -107,6 +107,16 @@ def commands() -> list[Command]:
     return list(_below(_app(), "logctl"))
 
 
+def replaced_commands() -> list[Command]:
+    """The hidden commands that are kept for existing scripts, with options and output of their own."""
+    return [
+        Command(f"logctl {noun} {verb}", command)
+        for noun, group in _app().commands.items()
+        for verb, command in getattr(group, "commands", {}).items()
+        if "kept for existing scripts" in (command.help or "")
+    ]
+
+
 def _below(group: Any, path: str) -> Iterator[Command]:
     for name, one in group.commands.items():
         if one.hidden:
@@ -123,7 +133,7 @@ def schemas() -> dict[str, str]:
 
     return {"playbook.json": json.dumps(playbook_schema(), indent=2) + "\n"} | {
         f"{one.anchor.removeprefix('logctl-')}.json": json.dumps(schema_of(one.listing), indent=2) + "\n"
-        for one in commands()
+        for one in [*commands(), *replaced_commands()]
         if one.listing is not None
     }
 

@@ -39,7 +39,7 @@ def test_a_key_means_one_thing_in_a_view(view):
 
 
 def test_every_registered_change_is_an_action_and_can_be_completed():
-    names = {change.name for change in changes()}
+    names = {change.name for change in changes() if not change.replaced_by}
     assert {action.name for action in registered()} == names
     for name in names:
         assert name in [match.text for match in completions(name, ACTIONS)]

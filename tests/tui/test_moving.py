@@ -45,11 +45,11 @@ def test_a_move_is_begun_watched_and_cancelled(nodes):
         dash.press("colon", "r", "a", "enter")
         dash.wait_for("100.0 KiB/s")
         dash.press("ctrl+d")
-        dash.wait_for("logctl partition cancel-move orders:0")
+        dash.wait_for("logctl reassign cancel orders:0")
         dash.press("enter")
         dash.wait_for("y go ahead")
         dash.press("y")
-        dash.wait_for("partition cancel-move: done")
+        dash.wait_for("reassign cancel: done")
         dash.press("enter")
         # The move that was cancelled removes its throttle.
         dash.wait_for("no partition is being moved")
@@ -80,7 +80,7 @@ def test_a_throttle_that_is_left_is_removed(nodes):
         dash.press("T")
         dash.wait_for("y go ahead")
         dash.press("y")
-        dash.wait_for("partition unthrottle: done")
+        dash.wait_for("reassign throttle clear: done")
         dash.press("enter")
         dash.wait_until_gone("a throttle is left")
 

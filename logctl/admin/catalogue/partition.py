@@ -68,7 +68,7 @@ def move(
     """Move partitions to other brokers, and wait until their replicas are in sync.
 
     Of several partitions the first is led by the first broker, the next by the second, and so on. After Ctrl-C the
-    cluster goes on moving; `logctl partition moves` shows how far it is. A throttle is removed at the end; after an
+    cluster goes on moving; `logctl reassign status` shows how far it is. A throttle is removed at the end; after an
     interruption `logctl audit resume` does that. Replaces kafka-reassign-partitions --execute.
     """
     from logctl.admin.moves.limits import pace_of
@@ -90,7 +90,7 @@ def move(
     return MovePartitions(parse_places(partitions), parse_brokers(to), pace=pace)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"throttle": "50MiB", "batch": 20})
+@change(risk=Risk.DISRUPTIVE, example={"throttle": "50MiB", "batch": 20}, replaced_by="reassign execute --balance")
 def balance(
     *,
     by: Annotated[Literal["bytes", "replicas"], Argument("What every broker gets its share of.")] = "bytes",
@@ -103,7 +103,7 @@ def balance(
 
     --dry-run shows what each broker holds now and afterwards, how much is copied, and how much any plan would have to
     copy at least. Replicas in different racks stay in different racks. Waits until all have arrived; after Ctrl-C the
-    cluster goes on moving, and `logctl partition moves` shows how far it is. A throttle is removed at the end; after an
+    cluster goes on moving, and `logctl reassign status` shows how far it is. A throttle is removed at the end; after an
     interruption `logctl audit resume` does that.
     """
     from logctl.admin.moves.goals import MoveGoal
@@ -124,7 +124,7 @@ def transfer_leader(
     return TransferLeader(parse_places(partitions), to)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"]})
+@change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"]}, replaced_by="reassign cancel")
 def cancel_move(
     partitions: Places = (),
     *,
@@ -143,7 +143,7 @@ def cancel_move(
     return CancelMoves(None if everywhere else parse_places(partitions), allow)
 
 
-@change(risk=Risk.SAFE, example={})
+@change(risk=Risk.SAFE, example={}, replaced_by="reassign throttle clear --all")
 def unthrottle() -> Unresolved:
     """Remove every throttle of replication, from brokers and topics.
 

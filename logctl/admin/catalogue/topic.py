@@ -90,7 +90,7 @@ def alter(
     return AlterTopic(topic, partitions, brokers, settings)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"topic": "orders", "factor": 3})
+@change(risk=Risk.DISRUPTIVE, example={"topic": "orders", "factor": 3}, replaced_by="topic alter --replication-factor")
 def set_rf(
     topic: Annotated[str, Argument("The name of the topic.", "TOPIC")],
     factor: Annotated[int, Argument("Replicas of each partition afterwards.", "FACTOR")],
@@ -110,7 +110,7 @@ def set_rf(
     return Reassign(MoveGoal(factors={topic: factor}), pace_of(throttle, None, per_broker, allow))
 
 
-@change(example={"topic": "orders", "total": 12})
+@change(example={"topic": "orders", "total": 12}, replaced_by="topic alter --partitions")
 def add_partitions(
     topic: Topic,
     total: Annotated[

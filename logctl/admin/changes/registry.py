@@ -49,9 +49,13 @@ NOUNS: Final = (
 
 
 class RegisteredChange:
-    """One change. `risk` is the most that it can cost; a plan may cost less. `example`: arguments by name."""
+    """One change. `risk` is the most that it can cost; a plan may cost less. `example`: arguments by name.
+    `replaced_by`: the visible command for the same task; the change then works as before, but is not listed."""
 
-    def __init__(self, noun: str, verb: str, risk: Risk, example: Mapping[str, Any], build: Build) -> None:
+    def __init__(
+        self, noun: str, verb: str, risk: Risk, example: Mapping[str, Any], build: Build, replaced_by: str = ""
+    ) -> None:
+        self.replaced_by = replaced_by
         self.noun = noun
         self.verb = verb
         self.risk = risk
@@ -107,14 +111,15 @@ class RegisteredChange:
 
 
 def change(
-    *, example: Mapping[str, Any], risk: Risk = Risk.SAFE, verb: str = ""
+    *, example: Mapping[str, Any], risk: Risk = Risk.SAFE, verb: str = "", replaced_by: str = ""
 ) -> Callable[[Build], RegisteredChange]:
     """Register a function of a catalogue module: the module's name is the noun, the function's name the verb, unless
     that has two words: 'preset producer'."""
 
     def register(build: Build) -> RegisteredChange:
         noun = build.__module__.rpartition(".")[2]
-        return RegisteredChange(noun, verb or build.__name__.strip("_").replace("_", "-"), risk, example, build)
+        words = verb or build.__name__.strip("_").replace("_", "-")
+        return RegisteredChange(noun, words, risk, example, build, replaced_by)
 
     return register
 

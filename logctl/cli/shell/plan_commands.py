@@ -16,7 +16,6 @@ _LEAVING: Final = "replicas.move voter.add voter.remove node.stop broker.forget 
 ACTIONS: Final = {
     "topic create": "topic.create",
     "topic clone": "topic.create",
-    "topic add-partitions": "topic.add_partitions",
     "topic alter": "topic.add_partitions config.change replicas.move",
     "topic trim": "log.trim",
     "topic delete": "topic.delete",
@@ -28,10 +27,7 @@ ACTIONS: Final = {
     "compact trigger": "compaction.trigger compaction.hurry",
     "compact restore": "config.change",
     "node install": "machine.install",
-    "partition balance": "replicas.move",
     "partition move": "replicas.move",
-    "partition cancel-move": "move.cancel",
-    "partition unthrottle": "config.change",
     "partition transfer-leader": "replicas.move partition.elect",
     "reassign execute": "replicas.move replica-dir.move throttles.set throttles.restore",
     "reassign rollback": "replicas.move",
@@ -39,7 +35,6 @@ ACTIONS: Final = {
     "reassign throttle set": "config.change",
     "reassign throttle clear": "config.change throttles.restore",
     "logdir move": "replica-dir.move",
-    "topic set-rf": "replicas.move",
     "node undrain": "config.change replicas.move",
     "group reset": "group.set_offsets",
     "group clone-offsets": "group.set_offsets",
@@ -77,6 +72,12 @@ ACTIONS: Final = {
         "topic.create topic.add_partitions topic.delete config.change acl.grant acl.revoke quota.change user.set "
         "user.delete replicas.move"
     ),
+    # Hidden aliases come last: a hint names the first command that fits.
+    "topic add-partitions": "topic.add_partitions",
+    "partition balance": "replicas.move",
+    "partition cancel-move": "move.cancel",
+    "partition unthrottle": "config.change",
+    "topic set-rf": "replicas.move",
 }
 """The words of a command -> the actions of the steps that it plans."""
 

@@ -52,7 +52,7 @@ class _ChangeCommand(CommandInfo):
     line names one at most."""
 
     def __init__(self, name: str, change: RegisteredChange, shell_flags: ShellFlags | None) -> None:
-        super().__init__(name)
+        super().__init__(name, hidden=bool(change.replaced_by))
         del self.callback
         self._change, self._shell_flags = change, shell_flags
 
@@ -84,7 +84,9 @@ def command_of(change: RegisteredChange, shell_flags: ShellFlags | None = None) 
     session = inspect.Parameter("session", inspect.Parameter.POSITIONAL_OR_KEYWORD)
     build.__signature__ = inspect.Signature([session, *parameters])  # type: ignore[attr-defined]
     build.__name__ = change.verb.replace("-", "_")
-    build.__doc__ = f"{change.details}\n\n\b\nExample:\n  {change.command_line(change.example)}\n"
+    alias = f"\n\nThis command is kept for existing scripts. Use `logctl {change.replaced_by}` instead."
+    details = change.details + (alias if change.replaced_by else "")
+    build.__doc__ = f"{details}\n\n\b\nExample:\n  {change.command_line(change.example)}\n"
     return changing(build)
 
 

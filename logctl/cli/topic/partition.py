@@ -31,7 +31,7 @@ def register(app: typer.Typer) -> None:
     partition = typer.Typer(no_args_is_help=True, help=purpose)
     partition.command("list")(list_command)
     partition.command("ls", hidden=True)(list_command)
-    partition.command("moves")(moves_command)
+    partition.command("moves", hidden=True)(moves_command)
     add_changes(partition, "partition", {"elect": _with_apache_flags})
     app.add_typer(partition, name="partition")
 
@@ -99,7 +99,7 @@ def list_command(
 def moves_command(session: Session) -> Look:
     """List the partitions that are being moved, with the bytes copied; --watch shows rate and time left as well.
 
-    Replaces kafka-reassign-partitions --list.
+    This command is kept for existing scripts. Use `logctl reassign status` instead.
 
     \b
     Example:

@@ -93,9 +93,10 @@ def names(argument: str) -> Callable[[Sequence[Item]], Mapping[str, Any]]:
     return lambda items: {argument: [item["name"] for item in items]}
 
 
-def registered() -> Iterator[Action]:
-    """An action for every change that is registered, with an empty form: what has no key on a screen is reached so."""
+def registered(*, hidden: bool = False) -> Iterator[Action]:
+    """An action with an empty form for every visible change, or for every hidden alias."""
     from logctl.admin.changes.registry import changes as every_change
 
     for one in every_change():
-        yield changes(one.name, one.summary, (one.noun, one.verb), takes=NOTHING, hint=False)
+        if bool(one.replaced_by) == hidden:
+            yield changes(one.name, one.summary, (one.noun, one.verb), takes=NOTHING, hint=False)

@@ -27,8 +27,9 @@ def parsed(text: str, chosen: str | None, actions: Sequence[Action]) -> Action |
     if not words:
         return None
     takes_name = " " in text.lstrip() and named(words[0]) is not None
+    known = [*_all(actions), *registered(hidden=True)]
     for typed in (chosen, text.strip()) if chosen and takes_name else (text.strip(), chosen or ""):
-        action = next((one for one in _all(actions) if typed in (one.name, one.title)), None)
+        action = next((one for one in known if typed in (one.name, one.title)), None)
         if action is not None:
             return action
         if typed and (view := named(typed.split()[0])) is not None:

@@ -52,7 +52,7 @@ class Reassignments(ResourceView):
         changes(
             "reassignments.cancel",
             "Cancel",
-            ("partition", "cancel-move"),
+            ("reassign", "cancel"),
             lambda items: {"partitions": [item["name"] for item in items]},
             "ctrl+d",
         ),
@@ -60,7 +60,14 @@ class Reassignments(ResourceView):
         changes("reassignments.execute", "Drain or balance", ("reassign", "execute"), key="b", takes=NOTHING),
         changes("reassignments.throttle", "Change the throttle", ("reassign", "throttle set"), key="t", takes=NOTHING),
         changes("reassignments.rollback", "Roll back", ("reassign", "rollback"), key="B", takes=NOTHING),
-        changes("reassignments.unthrottle", "Remove throttles", ("partition", "unthrottle"), key="T", takes=NOTHING),
+        changes(
+            "reassignments.unthrottle",
+            "Remove throttles",
+            ("reassign", "throttle clear"),
+            lambda items: {"everything": True},
+            "T",
+            NOTHING,
+        ),
     )
 
     def sources(self) -> Sequence[PolledSource]:
@@ -78,7 +85,7 @@ class Reassignments(ResourceView):
         return "no partition is being moved"
 
     def command(self) -> str:
-        return "logctl partition moves"
+        return "logctl reassign status"
 
 
 def _rate_style(item: Item) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from support.cli_page import Command, commands
+from support.cli_page import Command, commands, replaced_commands
 from support.command_runner import run_command
 from support.engine_matrix import APACHE, OURS, MatrixCluster, only
 
@@ -19,7 +19,7 @@ ODD = (
 )
 OF_THIS_MACHINE = ("logctl up", "logctl down", "logctl engine", "logctl node st", "logctl node format")
 LONG = ("logctl record perf", "logctl compact watch")
-TALKING = [one for one in commands() if not one.path.startswith((*OF_THIS_MACHINE, *LONG))]
+TALKING = [one for one in commands() + replaced_commands() if not one.path.startswith((*OF_THIS_MACHINE, *LONG))]
 
 
 @only(OURS, APACHE)
