@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from logctl.admin.durations import parse_duration_s
 from logctl.cli.dash import Bootstrap, CommandConfig, Context
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
+from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from logctl.admin.changes.registry import find
-from logctl.admin.durations import parse_duration_s
 from logctl.admin.listings.listing import View
 from logctl.admin.transactions.listing import (
     DESCRIBED,
@@ -27,6 +26,7 @@ from logctl.admin.transactions.listing import (
 )
 from logctl.cli.shell.command import reading
 from logctl.cli.shell.registered import add_changes, command_of
+from logctl.durations import parse_duration_s
 from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:

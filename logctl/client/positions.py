@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.durations import parse_duration_s
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster, leaderless, refusal
+from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 from logctl.wire import errors
 

@@ -13,10 +13,10 @@ from logctl.admin.changes.executor import agrees, state_of
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.configs.changes import Append, ChangeSettings, Subtract, _altered, change_settings
-from logctl.admin.configs.configs import ALL_BROKERS, HIDDEN, Config, Entity, Layer, describe_each
 from logctl.admin.configs.diff import differences
 from logctl.admin.configs.setting_names import OF_BROKERS
 from logctl.admin.topics.changes import AddPartitions
+from logctl.client.configs import ALL_BROKERS, HIDDEN, Config, Entity, Layer, describe_each
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster

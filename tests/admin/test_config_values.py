@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.configs.amounts import plain_setting
-from logctl.admin.configs.values import same_value
+from logctl.admin.changes.config_values import same_value
+from logctl.amounts import plain_setting
 from logctl.errors import UsageError
 
 

@@ -11,8 +11,8 @@ from crc32c import crc32c
 from support.scripted import SILENCE, ScriptedCluster
 from support.scripted_logs import ScriptedLogs
 
-from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered, Notice
 from logctl.client.connections import Client, parse_addresses
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, Notice
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END, Position, PositionKind
 from logctl.client.routing import Cluster

@@ -12,7 +12,6 @@ from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
 from logctl.admin.changes.state_check import remaining
 from logctl.admin.changes.undo import TakeBack
-from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.held import held_by
 from logctl.admin.moves.leftovers import UNCLAIMED
@@ -21,6 +20,7 @@ from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder, forget_broker, set_aside
 from logctl.admin.nodes.voters import KRAFT_VERSION, QUORUM, voter
+from logctl.client.configs import Entity
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, ClusterBroker

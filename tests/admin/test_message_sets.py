@@ -9,8 +9,8 @@ from contextlib import suppress
 import pytest
 from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
-from logctl.admin.records.message_sets import iter_converted
 from logctl.admin.records.verify import PartitionCheck
+from logctl.client.message_sets import iter_converted
 from logctl.wire.errors import WireError
 from logctl.wire.records import Record, iter_batches, iter_records
 

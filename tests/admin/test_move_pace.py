@@ -3,12 +3,12 @@
 import pytest
 
 from logctl.admin.balance.waves import ReplicaMove
-from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.auto_throttle import ClusterStrain, next_rate
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.monitor import RunningMove, RunningMoves
 from logctl.admin.moves.owned_throttles import ThrottleClaim
 from logctl.admin.moves.throttles import RATES, Throttles
+from logctl.client.configs import Entity
 
 MIB = 1 << 20
 

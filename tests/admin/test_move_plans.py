@@ -8,7 +8,6 @@ import pytest
 
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
-from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.cancel import CancelMoves
 from logctl.admin.moves.facts import DISKS, MIN_ISR, WRITE_RATES, room_bytes
 from logctl.admin.moves.leftovers import UNCLAIMED
@@ -18,6 +17,7 @@ from logctl.admin.moves.reassignment_files import read_targets
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import RATES, REPLICAS
 from logctl.admin.topics.logdirs import BrokerLogDir
+from logctl.client.configs import Entity
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
 from logctl.errors import Declined, OperationFailed, StalePlan, UsageError

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from logctl.admin.records.partitioner import Sticky, murmur2, partition_for
+from logctl.client.partitioner import Sticky, murmur2, partition_for
 
 # key (hexadecimal), Utils.murmur2 of Apache Kafka 4.3.1 as it prints it (signed), the partition among seven
 FROM_JAVA = """

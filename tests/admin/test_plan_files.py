@@ -13,8 +13,8 @@ from support import fake_resources
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.plan_files import read_plan, secrets_missing
 from logctl.admin.changes.snapshot import Resource, Wants
-from logctl.admin.configs.configs import Entity
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
+from logctl.client.configs import Entity
 from logctl.errors import UsageError
 from logctl.security.secrets import Secret
 

@@ -10,7 +10,8 @@ from logctl.admin.changes.executor import agrees
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
-from logctl.admin.topics.topics import TopicSelection, near_names, unknown_topics
+from logctl.admin.topics.topics import TopicSelection
+from logctl.client.names import near_names, unknown_topics
 from logctl.errors import LogctlError, OperationFailed, UsageError
 
 

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 from support.scripted import SILENCE, ScriptedCluster
 
-from logctl.admin.records.producer import ProduceOptions, Producer
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
+from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors

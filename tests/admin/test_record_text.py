@@ -9,13 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from logctl.admin.listings.units import iso_time
 from logctl.admin.records.text import (
     Forms,
     LineFormat,
     as_json,
     as_yaml,
     in_form,
-    iso_time,
     parse_json,
     template,
     unescape,

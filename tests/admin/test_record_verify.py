@@ -9,11 +9,11 @@ from admin.test_consumer import ScriptedLogs, cluster, logs  # noqa: F401 - fixt
 from support.logs import expired_marker
 from support.scripted import topic_id
 
-from logctl.admin.records.aborted import batches_read
-from logctl.admin.records.batch_reader import Batches, BatchReader, PositionMoved
-from logctl.admin.records.consumer import ConsumeOptions
 from logctl.admin.records.verify import FINDINGS_KEPT, PartitionCheck
+from logctl.client.aborted import batches_read
+from logctl.client.batch_reader import Batches, BatchReader, PositionMoved
 from logctl.client.connections import Client, parse_addresses
+from logctl.client.consumer import ConsumeOptions
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.wire import errors

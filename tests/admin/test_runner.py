@@ -14,8 +14,8 @@ from logctl.admin.changes.guard import GuardVerdict
 from logctl.admin.changes.history import JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Risk
-from logctl.admin.changes.runner import Answer, ChangeRun, Origin, plan_change, take_up
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
+from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change, take_up
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.deadline import Deadline
 from logctl.errors import Cancelled, Declined, OperationFailed

@@ -16,11 +16,11 @@ from logctl.admin.changes.documents import documents_in
 from logctl.admin.changes.executor import agrees, state_of
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.snapshot import Snapshot, Topic
-from logctl.admin.configs.configs import Config
 from logctl.admin.configs.setting_names import OF_TOPICS
 from logctl.admin.state.export import topic_document
 from logctl.admin.state.files import declared_in
 from logctl.admin.state.plan import ApplyState
+from logctl.client.configs import Config
 from logctl.errors import OperationFailed, UsageError
 
 ALLOWED = Rule("User:a-app", "*", "topic", "a-1", "literal", "read", "allow")

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 from support.scripted import ScriptedCluster
 
-from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered
-from logctl.admin.records.producer import ProduceOptions, Producer
 from logctl.client.connections import Client, parse_addresses
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Deadline
+from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.wire import errors
 from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicResult, CreateTopicsRequest

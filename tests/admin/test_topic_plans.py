@@ -9,11 +9,11 @@ import pytest
 
 from logctl.admin.changes.operation import Risk
 from logctl.admin.changes.snapshot import Partition, Snapshot, Topic
-from logctl.admin.configs.configs import Config, Entity
 from logctl.admin.topics.alter import AlterTopic
 from logctl.admin.topics.changes import AddPartitions, CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.clone import CloneTopic, Definition
 from logctl.admin.topics.topics import TopicSelection, selection_of
+from logctl.client.configs import Config, Entity
 from logctl.errors import Declined, OperationFailed, UsageError
 
 

@@ -19,11 +19,11 @@ from support.scripted import ScriptedCluster
 HEAVY = {
     "textual", "paramiko", "asyncio", "yaml", "tabulate", "ssl", "cramjam", "cryptography", "scramp", "joserfc",
     "pydantic", "rich", "click", "typer", "jsonschema", "logging", "concurrent.futures", "multiprocessing",
-    "importlib.metadata", "hashlib", "numpy", "logctl.engine", "logctl.client", "logctl.admin.configs.configs",
+    "importlib.metadata", "hashlib", "numpy", "logctl.engine", "logctl.client", "logctl.client.configs",
     "logctl.wire", "inspect",
 }  # fmt: skip
 TALKS = {"typer", "logctl.client", "logctl.wire"}
-CHANGES = TALKS | {"hashlib", "logctl.admin.configs.configs"}
+CHANGES = TALKS | {"hashlib", "logctl.client.configs"}
 
 
 class Kind(NamedTuple):

@@ -11,8 +11,8 @@ from support import fake_resources
 from support.scripted import ScriptedCluster
 
 from logctl.admin.changes.executor import GateClosed, ItemDone, PlanBegun, Progressed, StepStarted, Waiting
-from logctl.admin.changes.runner import ChangeRun
 from logctl.admin.contexts.session import Session
+from logctl.admin.runner import ChangeRun
 from logctl.cli.shell import progress as account
 from logctl.cli.shell.change import ChangeFlags, carry_out
 from logctl.cli.shell.output import Format

@@ -12,7 +12,7 @@ from support.command_runner import run_command
 from support.node import running_node
 from support.waiting import wait_until
 
-from logctl.admin.records.partitioner import partition_for
+from logctl.client.partitioner import partition_for
 
 READERS = {
     "plain": "record consume t* --follow --from end",

@@ -15,10 +15,10 @@ from cli.conftest import command, environment, run
 from support.scripted import ScriptedCluster, topic_id
 
 from logctl import __version__, errors
-from logctl.admin.durations import parse_duration_s, parse_timeout_s
 from logctl.admin.listings.text import neutral, neutral_json, neutral_text
 from logctl.cli import main
 from logctl.cli.shell.exits import Exit, exit_code_for
+from logctl.durations import parse_duration_s, parse_timeout_s
 from logctl.wire.messages.metadata import MetadataResponse, MetadataResponseBroker, MetadataResponseTopic
 
 # -- exit codes --------------------------------------------------------------------------------------------------------

@@ -14,8 +14,8 @@ from support.node import running_node
 from logctl.admin.changes.history import INTERRUPTED
 from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.registry import find
-from logctl.admin.changes.runner import plan_change
 from logctl.admin.contexts.target import ClusterTarget, approach
+from logctl.admin.runner import plan_change
 from logctl.tui.data.cluster import ShownCluster
 
 

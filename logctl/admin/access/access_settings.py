@@ -44,7 +44,7 @@ def enabled_mechanisms(cluster: Cluster, deadline: Deadline) -> list[str] | None
 
 
 def _broker_settings(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None) -> dict[str, str | None] | None:
-    from logctl.admin.configs.configs import Entity, describe_settings
+    from logctl.client.configs import Entity, describe_settings
 
     if not cluster.brokers:
         cluster.refresh(deadline)

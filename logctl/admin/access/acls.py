@@ -12,10 +12,10 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.access.acl_rules import Filter, Rule, code_of, ineffective, rule_from, word_of
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.topics.topics import or_near
 from logctl.admin.wording import counted
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
+from logctl.client.names import or_near
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, UsageError
 from logctl.wire import errors

@@ -25,8 +25,8 @@ from logctl.admin.access.users import Credential, list_users, set_password
 from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import Change, Plan, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Wants
-from logctl.admin.configs.configs import Entity, describe_each
 from logctl.admin.nodes.restart import RestartNodes, RestartRequest
+from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import Declined, OperationFailed, UsageError

@@ -15,9 +15,9 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.access.access_settings import enabled_mechanisms, read_settings
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.topics.topics import near_names
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
+from logctl.client.names import near_names
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.security.node_principal import NODE_USER

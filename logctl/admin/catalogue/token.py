@@ -69,7 +69,7 @@ def expire(
 
 def _period_ms(text: str | None) -> int:
     from logctl.admin.access.tokens import UNSET_MS
-    from logctl.admin.configs.amounts import span_ms
+    from logctl.amounts import span_ms
 
     if text is None:
         return UNSET_MS

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final
 
-from logctl.admin.topics.topics import near_names
+from logctl.client.names import near_names
 from logctl.errors import UsageError
 from logctl.files.text import read_text, source_name
 from logctl.files.yaml_text import compose

@@ -12,7 +12,7 @@ from typing import Any, Final, NoReturn
 from logctl.admin.changes.executor import MODULES
 from logctl.admin.changes.operation import PLAN_VERSION, Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import OBSERVERS, Resource, Wants
-from logctl.admin.configs.configs import Entity
+from logctl.client.configs import Entity
 from logctl.errors import UsageError
 from logctl.files import json_text, yaml_text
 from logctl.files.json_text import as_written

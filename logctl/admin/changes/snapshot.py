@@ -19,8 +19,8 @@ from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
-    from logctl.admin.configs.configs import Config, Entity
-    from logctl.admin.configs.values import Types
+    from logctl.admin.changes.config_values import Types
+    from logctl.client.configs import Config, Entity
 
 _TOPIC_CONFIG: Final = 2
 _SET_ON_THE_TOPIC: Final = 1
@@ -185,7 +185,7 @@ def observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
     if wants.near and wants.topics is not None and not {*topics, *failures}.issuperset(wants.topics):
         names = tuple(found.name for found in cluster.refresh(deadline, None).topics)
         if cluster.uses_zookeeper:
-            from logctl.admin.topics.pending_deletion import pending_deletions
+            from logctl.client.pending_deletion import pending_deletions
 
             failures.update(pending_deletions(cluster, set(wants.topics) - {*topics, *failures}, deadline))
     there = [entity for entity in wants.settings if entity.kind != "topic" or entity.name in topics]
@@ -200,7 +200,7 @@ def observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
 def _settings_of(
     cluster: Cluster, entities: Iterable[Entity], failures: dict[str, LogctlError], deadline: Deadline
 ) -> dict[Entity, tuple[Config, ...]]:
-    from logctl.admin.configs.configs import describe_each
+    from logctl.client.configs import describe_each
 
     described = describe_each(cluster, entities, deadline)
     failures.update({entity.name: error for entity, error in described.missing.items()})
@@ -274,7 +274,7 @@ def add_configs(
 ) -> Types:
     """Fill in the settings made on each topic; one that has gone meanwhile is taken out, one that is kept from us is
     added to the failures. Answers the types of the settings."""
-    from logctl.admin.configs.configs import value_type
+    from logctl.client.configs import value_type
     from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
 
     resources = [

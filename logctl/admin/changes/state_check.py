@@ -10,10 +10,10 @@ from enum import Enum
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step
 from logctl.admin.changes.snapshot import Resource, Snapshot, State
-from logctl.admin.configs.configs import HIDDEN, Entity
-from logctl.admin.configs.values import Types, same_value
+from logctl.client.configs import HIDDEN, Entity
 from logctl.errors import StalePlan, UsageError
 
 MISSING: Final = "(not there)"

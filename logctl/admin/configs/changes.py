@@ -13,17 +13,17 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.config_values import entries_of, same_value
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
-from logctl.admin.configs.amounts import is_byte_rate, is_small_rate, small_rate_warning
-from logctl.admin.configs.configs import ALL_BROKERS, HIDDEN, Config, Entity, ask_owners
 from logctl.admin.configs.losses import keeping, losses
 from logctl.admin.configs.setting_names import OF_BROKERS, settings_known
-from logctl.admin.configs.values import entries_of, same_value
-from logctl.admin.topics.topics import near_names, unknown_topics
+from logctl.amounts import is_byte_rate, is_small_rate, small_rate_warning
 from logctl.client.capabilities import need
+from logctl.client.configs import ALL_BROKERS, HIDDEN, Config, Entity, ask_owners
 from logctl.client.connections import Lost
 from logctl.client.deadline import Deadline
+from logctl.client.names import near_names, unknown_topics
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.security.secrets import Secret, looks_secret

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from logctl.admin.configs.configs import HIDDEN, Config
-from logctl.admin.configs.values import same_value
+from logctl.admin.changes.config_values import same_value
+from logctl.client.configs import HIDDEN, Config
 
 
 class Difference(NamedTuple):

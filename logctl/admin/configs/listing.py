@@ -9,7 +9,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing, OfCluster
 
 if TYPE_CHECKING:
-    from logctl.admin.configs.configs import Config, Entity
+    from logctl.client.configs import Config, Entity
 
 
 class LayerItem(TypedDict):

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from logctl.admin.configs.configs import Config, Entity, Layer
-from logctl.admin.configs.values import entries_of
+from logctl.admin.changes.config_values import entries_of
+from logctl.client.configs import Config, Entity, Layer
 
 _UNLIMITED: Final = float("inf")
 _LIMITS: Final = ("retention.ms", "retention.bytes")

@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.configs.changes import ChangeSettings, Edit
-from logctl.admin.configs.configs import ALL_BROKERS, Entity, existing
 from logctl.admin.configs.input import from_file, refer_secrets
-from logctl.admin.topics.topics import is_pattern, refuse_patterns
+from logctl.client.configs import ALL_BROKERS, Entity, existing
+from logctl.client.names import is_pattern, refuse_patterns
 from logctl.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:

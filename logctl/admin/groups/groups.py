@@ -7,7 +7,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.groups.kinds import KINDS, Group
-from logctl.admin.topics.topics import is_pattern, near_names
 from logctl.client.coordinator_faults import (
     OFFSETS_TOPIC,
     group_coordinator_faults,
@@ -16,6 +15,7 @@ from logctl.client.coordinator_faults import (
 )
 from logctl.client.coordinators import Coordinators, newest
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.names import is_pattern, near_names
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors

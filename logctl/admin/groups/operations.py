@@ -15,7 +15,7 @@ from logctl.admin.changes.snapshot import Resource, Snapshot, State, Wants
 from logctl.admin.groups.changes import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
 from logctl.admin.groups.kinds import IDLE_STATES, SHARE
-from logctl.admin.topics.topics import or_near, refuse_patterns
+from logctl.client.names import or_near, refuse_patterns
 from logctl.client.positions import Place
 from logctl.errors import OperationFailed, UsageError
 

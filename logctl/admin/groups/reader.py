@@ -26,7 +26,7 @@ from logctl.admin.groups.groups import describe
 from logctl.admin.groups.kinds import Group
 from logctl.admin.groups.lag import positions_of
 from logctl.admin.groups.operations import is_live, live_group
-from logctl.admin.records.consumer import Consumer
+from logctl.client.consumer import Consumer
 from logctl.client.coordinators import Coordinators, GroupResult, newest
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Place

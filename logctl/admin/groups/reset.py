@@ -33,8 +33,8 @@ from logctl.admin.groups.operations import (
     positions,
     state_of_group,
 )
-from logctl.admin.topics.topics import near_names, unknown_topics
 from logctl.client.deadline import Deadline
+from logctl.client.names import near_names, unknown_topics
 from logctl.client.positions import Place, Range, list_offsets, ranges
 from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed, UsageError

@@ -6,7 +6,6 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from logctl.admin.durations import parse_duration_s
 from logctl.admin.groups.chosen import ChosenGroups
 from logctl.admin.groups.groups import group_names
 from logctl.admin.groups.members import wait_until_empty
@@ -21,6 +20,7 @@ from logctl.admin.groups.reset import (
     prepare,
 )
 from logctl.client.positions import Place, parse_time_ms
+from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:

@@ -48,10 +48,19 @@ def duration_text(duration_ms: float | None) -> str:
     return sign + " ".join(part for part in parts if not part.startswith("0 "))
 
 
+def iso_time(timestamp_ms: int) -> str:
+    """A record's timestamp as ISO 8601 in UTC; the number itself where it is no date."""
+    from datetime import datetime, timedelta, timezone
+
+    try:
+        moment = datetime(1970, 1, 1, tzinfo=timezone.utc) + timedelta(milliseconds=timestamp_ms)  # noqa: UP017
+    except OverflowError:
+        return str(timestamp_ms)
+    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
 def time_text(when_ms: int | None) -> str | None:
     """Milliseconds since 1970 as ISO 8601 in UTC, as times are written everywhere: '2026-01-31T12:00:00.000Z'."""
-    from logctl.admin.records.text import iso_time
-
     return None if when_ms is None else iso_time(when_ms)
 
 

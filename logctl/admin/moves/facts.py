@@ -12,8 +12,8 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
-from logctl.admin.configs.configs import Entity, describe_each
 from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
+from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster

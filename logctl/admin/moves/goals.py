@@ -13,8 +13,8 @@ from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.moves.facts import MoveFacts, facts_of, room_bytes
 from logctl.admin.moves.held import HeldPartition, every_partition, refuse_leaderless
 from logctl.admin.moves.reassignments import MOVES, TargetReplicas
-from logctl.admin.topics.topics import check_name, unknown_topics
 from logctl.admin.wording import counted
+from logctl.client.names import check_name, unknown_topics
 from logctl.errors import Declined, OperationFailed, UsageError
 
 

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 from logctl.admin.changes.snapshot import Partition, Snapshot
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.topics.topics import unknown_topics
 from logctl.admin.wording import counted
+from logctl.client.names import unknown_topics
 from logctl.client.positions import Place
 from logctl.errors import Declined, OperationFailed
 

@@ -13,11 +13,11 @@ from logctl.admin.changes.history import DONE, JournalledPlan, read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
-from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.owned_throttles import SET_THROTTLES, ThrottleClaim
 from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.moves.throttles import ThrottleSettings, throttle_settings
 from logctl.admin.topics.partitions import parse_place
+from logctl.client.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster

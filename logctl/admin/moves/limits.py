@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from logctl.admin.configs.amounts import is_small_rate, size_bytes, small_rate_warning
+from logctl.amounts import is_small_rate, size_bytes, small_rate_warning
 from logctl.errors import UsageError
 
 GATES: Final = ("under-replicated", "moving", "racks", "disk", "broker-down", "min-isr", "slow-throttle")

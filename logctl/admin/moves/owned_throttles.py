@@ -22,12 +22,12 @@ from logctl.admin.changes.executor import Outcomes
 from logctl.admin.changes.operation import RESTORE_THROTTLES, Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource
 from logctl.admin.configs.changes import change_settings
-from logctl.admin.configs.configs import Entity
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
 from logctl.admin.moves.reassignments import by_topic, under_way
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
+from logctl.client.configs import Entity
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster

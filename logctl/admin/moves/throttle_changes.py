@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, NamedTuple
 from logctl.admin.changes.operation import Operation, Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.configs.changes import ChangeSettings
-from logctl.admin.configs.configs import ALL_BROKERS, Entity
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.leftovers import CLAIMS, claims_in, open_claims, restoration
 from logctl.admin.moves.reassignments import under_way
 from logctl.admin.moves.throttles import replication_throttles, throttle_settings
 from logctl.admin.topics.changes import CombinedOperation
+from logctl.client.configs import ALL_BROKERS, Entity
 from logctl.errors import OperationFailed
 
 if TYPE_CHECKING:

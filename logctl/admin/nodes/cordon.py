@@ -7,9 +7,9 @@ from typing import Final, NamedTuple
 from logctl.admin.changes.operation import Operation, Plan
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.configs.changes import ChangeSettings
-from logctl.admin.configs.configs import Entity
 from logctl.admin.moves.held import refuse_unknown
 from logctl.admin.topics.changes import CombinedOperation
+from logctl.client.configs import Entity
 from logctl.errors import OperationFailed
 
 _SETTING: Final = "cordoned.log.dirs"

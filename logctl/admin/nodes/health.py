@@ -34,12 +34,12 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic, topics_of
-from logctl.admin.configs.configs import Entity, describe_each
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.nodes.open_listeners import open_listeners
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
 from logctl.admin.topics.logdirs import BrokerLogDir, log_dir_from
 from logctl.client.capabilities import need
+from logctl.client.configs import Entity, describe_each
 from logctl.client.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults
 from logctl.client.deadline import Deadline
 from logctl.client.fenced import fenced_brokers

@@ -24,10 +24,10 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.executor import Event, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, Topic, Wants
-from logctl.admin.configs.configs import Entity, describe_each
 from logctl.admin.nodes.health import look
 from logctl.admin.nodes.quorum import describe_quorum
 from logctl.admin.wording import counted
+from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
 from logctl.client.routing import Cluster

@@ -12,8 +12,8 @@ from typing import Any, Final
 
 from logctl.admin.changes.operation import Change, Plan
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, State, Topic, Wants
-from logctl.admin.configs.configs import Config, Entity
 from logctl.admin.topics.partitions import parse_place
+from logctl.client.configs import Config, Entity
 
 _NO_ID: Final = bytes(16)
 

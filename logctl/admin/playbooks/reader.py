@@ -25,7 +25,6 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.registry import RegisteredChange, find
-from logctl.admin.durations import parse_duration_s
 from logctl.admin.nodes.checks import CHECKS
 from logctl.admin.playbooks.expressions import Expression, Template, expression, names_in, template
 from logctl.admin.playbooks.facts import FACTS, ORDERS, fields_of
@@ -47,6 +46,7 @@ from logctl.admin.playbooks.model import (
     TellAct,
 )
 from logctl.admin.playbooks.parameters import TYPES, converted
+from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")

@@ -28,7 +28,6 @@ from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.registry import find
 from logctl.admin.changes.risk import Risk
-from logctl.admin.changes.runner import Answer, ChangeRun, Origin, plan_change
 from logctl.admin.changes.undo import TakeBack
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.cluster_lock import only_run_on
@@ -65,6 +64,7 @@ from logctl.admin.playbooks.runs import (
 from logctl.admin.playbooks.secret_values import mask
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.admin.playbooks.way_back import NO_WAY_BACK, PlansToTakeBack, StepToTakeBack, steps_to_take_back
+from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change
 from logctl.client.deadline import Backoff, Deadline
 from logctl.errors import (
     Cancelled,

@@ -19,8 +19,8 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.history import DONE, INTERRUPTED, OF_PLAYBOOKS, RUNNING, UNDONE, History, JournalledPlan
 from logctl.admin.changes.journal import Journal, entry_time, written_by
-from logctl.admin.changes.runner import ChangeRun, Origin, take_up
 from logctl.admin.contexts.session import Session
+from logctl.admin.runner import ChangeRun, Origin, take_up
 from logctl.errors import LogctlError, UsageError
 from logctl.security.secrets import concealed
 

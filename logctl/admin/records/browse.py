@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from heapq import merge
 from typing import Final, NamedTuple
 
-from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered, Notice
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, Notice
 from logctl.client.deadline import Deadline
 from logctl.client.positions import END, Position, PositionKind, Range, ranges, resolve
 from logctl.client.routing import Cluster

@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 
 from logctl.admin.records.browse import BrowsedRecord
-from logctl.admin.records.producer import ProduceOptions, Producer
 from logctl.client.deadline import Deadline
+from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed
 from logctl.wire.records import NO_TIMESTAMP, NewRecord

@@ -14,8 +14,8 @@ from array import array
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from logctl.admin.records.consumer import Consumer, Delivered
-from logctl.admin.records.producer import Producer
+from logctl.client.consumer import Consumer, Delivered
+from logctl.client.producer import Producer
 from logctl.wire.records import NewRecord
 
 _GROWTH: Final = math.log(1.02)

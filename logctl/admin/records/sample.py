@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.records.aborted import batches_read
+from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster, leaderless, refusal

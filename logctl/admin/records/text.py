@@ -18,6 +18,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.listings.units import iso_time
 from logctl.errors import UsageError
 from logctl.files.spreadsheets import marked
 from logctl.wire.records import NO_TIMESTAMP, Headers, NewRecord, Record
@@ -294,17 +295,6 @@ def _field(letter: str, text: str, null: bytes, forms: Forms) -> bytes | Writer:
 
 def _joined(headers: Iterable[tuple[str, bytes | None]], null: bytes) -> bytes:
     return b",".join(name.encode() + b"=" + (null if value is None else value) for name, value in headers)
-
-
-def iso_time(timestamp_ms: int) -> str:
-    """A record's timestamp as ISO 8601 in UTC; the number itself where it is no date."""
-    from datetime import datetime, timedelta, timezone
-
-    try:
-        moment = datetime(1970, 1, 1, tzinfo=timezone.utc) + timedelta(milliseconds=timestamp_ms)  # noqa: UP017
-    except OverflowError:
-        return str(timestamp_ms)
-    return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def values(null: bytes = b"", form: str = "string") -> Writer:

@@ -9,11 +9,11 @@ from logctl.admin.access import acls, quotas, users
 from logctl.admin.access.acl_rules import Filter
 from logctl.admin.access.quotas import DEFAULT, Quota, exact
 from logctl.admin.changes.snapshot import Topic, Wants, observe
-from logctl.admin.configs.configs import OF_A_MOVE
 from logctl.admin.state.files import KINDS, OwnerScope, RulePattern
-from logctl.admin.topics.topics import is_pattern, unknown_topics
+from logctl.client.configs import OF_A_MOVE
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
+from logctl.client.names import is_pattern, unknown_topics
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed
 

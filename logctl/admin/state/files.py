@@ -33,8 +33,8 @@ from logctl.admin.access import users
 from logctl.admin.access.acl_rules import Rule, pattern_meant, word_from
 from logctl.admin.access.quotas import DEFAULT, ChangeQuota, Quota, Subject, in_order, parse_limit
 from logctl.admin.changes.documents import Value, files_of, read_documents
-from logctl.admin.configs.amounts import plain_setting
 from logctl.admin.topics.changes import CreateTopic
+from logctl.amounts import plain_setting
 from logctl.errors import UsageError
 from logctl.security.acl import CLUSTER_NAME
 

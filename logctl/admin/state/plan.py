@@ -21,17 +21,17 @@ from typing import NamedTuple
 
 from logctl.admin.access import acls, quotas, users
 from logctl.admin.access.acl_rules import Rule
+from logctl.admin.changes.config_values import Types, same_value
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, State, Topic, Wants
 from logctl.admin.configs.changes import ChangeSettings
-from logctl.admin.configs.configs import OF_A_MOVE, Config, Entity, Layer
 from logctl.admin.configs.losses import inherited
 from logctl.admin.configs.setting_names import OF_TOPICS, settings_known
-from logctl.admin.configs.values import Types, same_value
 from logctl.admin.state.files import Declared, DeclaredQuota, DeclaredTopic, DeclaredUser, Item
 from logctl.admin.topics.changes import AddPartitions, CreateTopic, DeleteTopics, merged
-from logctl.admin.topics.topics import near_names
 from logctl.admin.wording import counted
+from logctl.client.configs import OF_A_MOVE, Config, Entity, Layer
+from logctl.client.names import near_names
 from logctl.errors import OperationFailed
 
 

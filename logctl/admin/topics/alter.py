@@ -9,9 +9,9 @@ from typing import NamedTuple
 from logctl.admin.changes.operation import Change, Operation, Plan
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
 from logctl.admin.configs.changes import ChangeSettings
-from logctl.admin.configs.configs import Entity
 from logctl.admin.topics.changes import AddPartitions, merged
-from logctl.admin.topics.topics import check_name
+from logctl.client.configs import Entity
+from logctl.client.names import check_name
 from logctl.errors import UsageError
 
 

@@ -6,14 +6,15 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.config_values import same_value
 from logctl.admin.changes.executor import ExplainedOutcomes
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Topic, Wants
-from logctl.admin.configs.values import same_value
-from logctl.admin.topics.pending_deletion import PENDING_HINT, pending_deletions
-from logctl.admin.topics.topics import TopicSelection, check_name, no_match, refuse_patterns, unknown_topics
+from logctl.admin.topics.topics import TopicSelection, no_match
 from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.names import check_name, refuse_patterns, unknown_topics
+from logctl.client.pending_deletion import PENDING_HINT, pending_deletions
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors

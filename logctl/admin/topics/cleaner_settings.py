@@ -25,9 +25,9 @@ from logctl.admin.changes.journal import Journal, entry_time
 from logctl.admin.changes.operation import Change, Plan, Step, Undo
 from logctl.admin.changes.snapshot import Resource, Snapshot, Wants
 from logctl.admin.configs.changes import change_settings
-from logctl.admin.configs.configs import Entity, describe_each, describe_settings
 from logctl.admin.listings.units import size_text
 from logctl.admin.topics.logdirs import leader_sizes
+from logctl.client.configs import Entity, describe_each, describe_settings
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster

@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Topic, Wants
-from logctl.admin.configs.configs import OF_A_MOVE
 from logctl.admin.topics.changes import CreateTopic
 from logctl.admin.topics.partitions import Moves, replication_factor
-from logctl.admin.topics.topics import TopicSelection, describe_topics, unknown_topics
+from logctl.admin.topics.topics import TopicSelection, describe_topics
+from logctl.client.configs import OF_A_MOVE
 from logctl.client.deadline import Deadline
+from logctl.client.names import unknown_topics
 from logctl.client.routing import Cluster
 from logctl.errors import UsageError
 

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.executor import Event, ExplainedOutcomes, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.configs.configs import Config, Entity, describe_each
 from logctl.admin.topics.cleaner_settings import (
     BY_SETTINGS,
     TEMPORARY,
@@ -32,9 +31,10 @@ from logctl.admin.topics.cleaner_settings import (
 )
 from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partitions import place_text
-from logctl.admin.topics.topics import unknown_topics
 from logctl.admin.wording import counted
+from logctl.client.configs import Config, Entity, describe_each
 from logctl.client.deadline import Deadline
+from logctl.client.names import unknown_topics
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError

@@ -24,10 +24,10 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.admin.topics.logdirs import leader_sizes
 from logctl.admin.topics.partition_files import read_partition_file, whole_number
 from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.admin.topics.topics import unknown_topics
 from logctl.client.connections import Gathered, Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import NotOffered
+from logctl.client.names import unknown_topics
 from logctl.client.positions import (
     END,
     Place,

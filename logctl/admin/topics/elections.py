@@ -17,8 +17,8 @@ from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Partition, Resource, Snapshot, State, Topic, Wants, topic_from
 from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text
-from logctl.admin.topics.topics import unknown_topics
 from logctl.client.deadline import Deadline
+from logctl.client.names import unknown_topics
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Snapshot, Topic, Wants, observe, topic_from
 from logctl.client.deadline import Deadline
+from logctl.client.names import is_pattern, legal, unknown_topics
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
@@ -24,7 +25,6 @@ from logctl.wire import errors
 if TYPE_CHECKING:
     from logctl.admin.topics.partitions import Moves
 
-_LEGAL_NAME: Final = re.compile(r"[a-zA-Z0-9._-]{1,249}")
 _COMMA: Final = re.compile(r",(?![^{]*\})")  # not that of a repetition: a{1,3}
 _TOPICS_PER_PAGE: Final = 400
 _PARTITIONS_PER_PAGE: Final = 2000
@@ -102,20 +102,6 @@ def selection_of(
 def no_match(patterns: Iterable[str]) -> OperationFailed:
     """The refusal for patterns that no topic matches."""
     return OperationFailed(f"no topic matches {' or '.join(patterns)}", "run `logctl topic list` to list the topics")
-
-
-def is_pattern(name: str) -> bool:
-    """Does it hold one of the shell's wildcards? None of them is legal in a topic's name."""
-    return any(character in name for character in "*?[")
-
-
-def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:
-    """What changes topics takes names; a pattern has to be asked for with `flag`. Raises UsageError."""
-    for name in names:
-        if is_pattern(name):
-            raise UsageError(
-                f"{name} is not a valid topic name", f"to select every matching topic, use {flag} '{name}'"
-            )
 
 
 class FoundTopics(NamedTuple):
@@ -306,42 +292,3 @@ def _overrides(configs: Iterable[Any] | None) -> dict[str, str] | None:
     if configs is None:
         return None
     return {entry.name: entry.value or "" for entry in configs if entry.config_source == _SET_ON_THE_TOPIC}
-
-
-# -- names -----------------------------------------------------------------------------------------------------------
-
-
-def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFailed:
-    """The refusal for topics that do not exist, with names that look alike."""
-    what = f"topic {names[0]} does not exist" if len(names) == 1 else f"topics do not exist: {', '.join(names)}"
-    near = near_names(names[0], existing)
-    if near:
-        return OperationFailed(what, f"did you mean {' or '.join(near)}?")
-    return OperationFailed(what, f"run `logctl topic create {names[0]}` to create the topic" if legal(names[0]) else "")
-
-
-def near_names(name: str, existing: Iterable[str]) -> list[str]:
-    """At most three existing names that look like `name`, nearest first."""
-    from difflib import get_close_matches
-
-    return get_close_matches(name, list(existing), n=3, cutoff=0.7)
-
-
-def or_near(sentence: str, names: Iterable[str], existing: Iterable[str]) -> str:
-    """The sentence, with existing names that look like one of `names` but are none of them."""
-    there = list(existing)
-    near = list(dict.fromkeys(one for name in names if name not in there for one in near_names(name, there)))
-    return f"{sentence} (did you mean {' or '.join(near)}?)" if near else sentence
-
-
-def legal(name: str) -> bool:
-    return _LEGAL_NAME.fullmatch(name) is not None and name not in (".", "..")
-
-
-def check_name(name: str) -> None:
-    """Raises UsageError for a name that Kafka would refuse."""
-    if not legal(name):
-        raise UsageError(
-            f"{name!r} is not a valid topic name",
-            "use 1 to 249 letters, digits, '.', '_' or '-'; the names '.' and '..' are not allowed",
-        )

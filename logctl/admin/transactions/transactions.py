@@ -18,11 +18,11 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.topics.topics import check_name
 from logctl.admin.transactions.producers import ProducerState, holds, producers_of, transactions_of
 from logctl.admin.transactions.states import describe_transactions, find_coordinators
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
+from logctl.client.names import check_name
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError

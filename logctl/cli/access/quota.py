@@ -145,7 +145,7 @@ def export_command(session: Session, form: DocumentForm = Format.YAML) -> None:
 
 def _found(session: Session, whose: Arguments) -> list[Quota]:
     from logctl.admin.access.quotas import list_quotas, parts_of
-    from logctl.admin.topics.topics import or_near
+    from logctl.client.names import or_near
 
     named = parts_of(**whose)
     session.cluster.refresh(session.deadline)

@@ -17,8 +17,8 @@ from logctl.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.records.consumer import ConsumeOptions, Consumer
     from logctl.admin.records.text import Writer
+    from logctl.client.consumer import ConsumeOptions, Consumer
     from logctl.client.positions import Position
 
 PURPOSE = "This tool helps to read data from Kafka topics and outputs it to standard output."
@@ -144,8 +144,8 @@ def _limit(given: GivenOptions, name: str) -> int | None:
 
 
 def _consume(session: Session, given: GivenOptions, writer: Writer, counted: list[int]) -> None:
-    from logctl.admin.records.consumer import Consumer, Delivered
     from logctl.cli.record.output import masked
+    from logctl.client.consumer import Consumer, Delivered
 
     topics = _topics(session, given)
     if not topics:
@@ -201,7 +201,7 @@ def _topics(session: Session, given: GivenOptions) -> list[str]:
 
 
 def _consume_options(given: GivenOptions) -> ConsumeOptions:
-    from logctl.admin.records.consumer import ConsumeOptions
+    from logctl.client.consumer import ConsumeOptions
 
     partition, idle_ms = given.number("partition"), _limit(given, "timeout-ms")
     return ConsumeOptions(

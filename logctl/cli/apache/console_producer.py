@@ -14,7 +14,7 @@ from logctl.errors import LogctlError, UsageError
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.console import ConsoleReader
-    from logctl.admin.records.producer import ProduceOptions
+    from logctl.client.producer import ProduceOptions
 
 PURPOSE = "This tool helps to read data from standard input and publish it to Kafka."
 OPTIONS = """
@@ -87,7 +87,7 @@ def _reader(given: GivenOptions) -> ConsoleReader:
 
 def produce_options(given: GivenOptions) -> ProduceOptions:
     """Acknowledgements and compression, from options and properties. Raises ScriptFailure."""
-    from logctl.admin.records.producer import ProduceOptions
+    from logctl.client.producer import ProduceOptions
 
     properties = client_properties(given)
     codec = properties.get("compression.type", "none")
@@ -108,9 +108,9 @@ def produce_options(given: GivenOptions) -> ProduceOptions:
 
 
 def _produce(session: Session, topic: str, options: ProduceOptions, reader: ConsoleReader, is_sync: bool) -> None:
-    from logctl.admin.records.producer import Producer
     from logctl.cli.record import input as intake
     from logctl.cli.shell.confirm import check_allowed
+    from logctl.client.producer import Producer
 
     check_allowed(session, "record.produce", f"write records to topic {topic}")
     producer = Producer(session.cluster, topic, options, lambda: int(time.time() * 1000))

@@ -14,7 +14,7 @@ from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.records.perf import Load, PerfResult
-    from logctl.admin.records.producer import ProduceOptions
+    from logctl.client.producer import ProduceOptions
 
 PURPOSE = "This tool is used to verify the producer performance."
 OPTIONS = """
@@ -59,8 +59,8 @@ def run(given: GivenOptions) -> int:
     given.warnings += [f"{name} has no effect in logctl" for name in _TUNING if name in client_properties(client)]
     with connected(client, own=("acks", "compression.type", "batch.size", *_TUNING)) as session:
         from logctl.admin.records.perf import produce_load
-        from logctl.admin.records.producer import Producer
         from logctl.cli.shell.confirm import check_allowed
+        from logctl.client.producer import Producer
 
         topic = given.text("topic") or ""
         check_allowed(session, "record.perf", f"write records to topic {topic}")
@@ -106,7 +106,7 @@ def failed(error: LogctlError) -> int:
 
 def _options(given: GivenOptions) -> ProduceOptions:
     """Raises ScriptFailure."""
-    from logctl.admin.records.producer import BATCH_BYTES
+    from logctl.client.producer import BATCH_BYTES
 
     size = client_properties(given).get("batch.size", str(BATCH_BYTES))
     if not size.isdecimal():

@@ -257,10 +257,10 @@ def _joined(partitions: Iterable[Place]) -> str:
 
 def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | None) -> dict[Place, str]:
     """Returns the cluster's reason for each partition that it refused. Apache's script has no gates, and one wave."""
-    from logctl.admin.changes.runner import Answer, Origin, plan_change
     from logctl.admin.moves.limits import GATES, pace_of
     from logctl.admin.moves.move_partitions import MovePartitions
     from logctl.admin.moves.reassignments import held
+    from logctl.admin.runner import Answer, Origin, plan_change
 
     pace = pace_of(None if throttle is None else str(throttle), None, allowed=GATES)
     listed = tuple(target._replace(origin=()) for target in targets)

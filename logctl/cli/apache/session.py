@@ -17,7 +17,7 @@ from logctl.errors import Unreachable
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
-    from logctl.admin.changes.runner import ChangeRun
+    from logctl.admin.runner import ChangeRun
 
 PATIENCE_S: Final = 60.0
 """default.api.timeout.ms of Apache's clients: so long they wait for a broker that is not up yet, and for an answer."""
@@ -90,7 +90,7 @@ def change(session: Session, name: str, arguments: Mapping[str, Any], *, dry: bo
 
 def carry_out(session: Session, operation: Operation | Unresolved, command: str, *, dry: bool = False) -> ChangeRun:
     """Plan an operation and carry it out. `command`: the words for the journal. `dry`: only check it."""
-    from logctl.admin.changes.runner import Answer, Origin, plan_change
+    from logctl.admin.runner import Answer, Origin, plan_change
 
     run = plan_change(session, operation, Origin(command))
     if dry:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
-from logctl.admin.topics.topics import legal
 from logctl.cli.apache.failures import ScriptFailure, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import change, connected, topic_exists
 from logctl.cli.apache.topic_patterns import topic_pattern
+from logctl.client.names import legal
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:

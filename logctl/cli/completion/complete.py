@@ -191,7 +191,7 @@ def _brokers(session: Any) -> list[str]:
 
 def _settings(session: Any) -> list[str]:
     """The settings of a topic, if there is one to look at, and of a broker."""
-    from logctl.admin.configs.configs import Entity, describe_settings
+    from logctl.client.configs import Entity, describe_settings
 
     topics = session.cluster.refresh(session.deadline, None).topics
     entities = [Entity("topic", topic.name) for topic in topics[:1]]

@@ -34,9 +34,9 @@ from logctl.cli.shell.registered import ShellFlags, add_changes
 from logctl.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.configs.configs import Config, Entity
     from logctl.admin.configs.named import Named
     from logctl.admin.contexts.session import Session
+    from logctl.client.configs import Config, Entity
 
 _ENTITIES: Final[dict[str, tuple[Any, Any]]] = {
     "topic": (Topics, None),
@@ -144,7 +144,7 @@ def get_command(session: Session, named: Named, names: Names = None) -> View:
 
 def _described(session: Session, named: Named) -> tuple[dict[Entity, list[Config]], dict[str, LogctlError]]:
     """The settings of each of those named, and why others' could not be had. Raises that when there are none at all."""
-    from logctl.admin.configs.configs import describe_each
+    from logctl.client.configs import describe_each
 
     entities = named.found(session)
     gathered = describe_each(session.cluster, entities, session.deadline)
@@ -167,7 +167,7 @@ def _cluster_id(session: Session) -> str | None:
 
 
 def _unknown(entity: Entity, name: str, known: Mapping[str, Config]) -> LogctlError:
-    from logctl.admin.topics.topics import near_names
+    from logctl.client.names import near_names
 
     near = near_names(name, known)
     hint = f"did you mean {' or '.join(near)}?" if near else f"see `logctl config list --all` for what {entity} has"
@@ -197,8 +197,8 @@ def diff_command(
     Example:
       logctl config diff --topic orders --topic payments
     """
-    from logctl.admin.configs.configs import describe_each
     from logctl.admin.configs.diff import differences
+    from logctl.client.configs import describe_each
 
     entities = named.found(session)
     elsewhere = to_context is not None or to_bootstrap is not None
@@ -230,8 +230,8 @@ def diff_command(
 
 def _elsewhere(session: Session, entity: Entity, to_context: str | None, to_bootstrap: str | None) -> list[Config]:
     """The settings of an entity of another cluster, reached as this one is unless a context is given."""
-    from logctl.admin.configs.configs import describe_settings
     from logctl.admin.contexts.session import ClusterTarget
+    from logctl.client.configs import describe_settings
 
     if to_context is not None and to_bootstrap is not None:
         raise UsageError("the other cluster is named by --to-context or --to-bootstrap, not both")

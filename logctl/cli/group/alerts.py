@@ -10,7 +10,7 @@ from typing import Annotated, Any, Final, NamedTuple
 
 import typer
 
-from logctl.admin.durations import parse_duration_s
+from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 
 _COMPARISONS: Final[Mapping[str, Callable[[float, float], bool]]] = {

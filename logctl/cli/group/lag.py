@@ -77,8 +77,8 @@ def lag_command(
       logctl group lag billing --for 30s
       logctl group lag --summary --lag '>1000' --time-lag '>5m' --fail-on stopped
     """
-    from logctl.admin.durations import parse_duration_s
     from logctl.admin.groups.lag_monitor import LagMonitor
+    from logctl.durations import parse_duration_s
 
     limits = alerts(lag, time_lag, fail_on)
     monitor = LagMonitor(selection(groups, named, state, kind), parse_duration_s(patience))

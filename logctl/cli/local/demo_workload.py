@@ -18,15 +18,15 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.changes.executor import execute
 from logctl.admin.changes.registry import find
-from logctl.admin.changes.runner import Answer, Origin, plan_change
 from logctl.admin.contexts.session import Session, open_session
 from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.groups.reader import GroupReader
 from logctl.admin.moves.limits import GATES, MoveLimits
 from logctl.admin.moves.move_partitions import MovePartitions
-from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered
-from logctl.admin.records.producer import ProduceOptions, Producer
 from logctl.admin.records.text import LineFormat
+from logctl.admin.runner import Answer, Origin, plan_change
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
+from logctl.client.producer import ProduceOptions, Producer
 from logctl.errors import LogctlError
 
 _TIMEOUT_S: Final = 30.0

@@ -21,13 +21,13 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.access.users import AlterUser, CreateUser, Credential, Secret, list_users
 from logctl.admin.changes.operation import Operation
-from logctl.admin.changes.runner import Answer, plan_change
 from logctl.admin.changes.snapshot import Snapshot, Wants, observe
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
 from logctl.admin.playbooks.model import ChangeAct, LoopAct, Playbook, PlaybookStep
 from logctl.admin.playbooks.planning import PlaybookPlanner
 from logctl.admin.playbooks.run import Events, PlaybookFront, PlaybookRun, PlaybookStepChanged
 from logctl.admin.playbooks.runs import BEGUN
+from logctl.admin.runner import Answer, plan_change
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic
 from logctl.admin.wording import counted
 from logctl.cli.local.demo import user_folders

@@ -136,7 +136,7 @@ def check_format(log_format: str | None) -> None:
 
 def given_settings(settings: Sequence[str]) -> list[ConfigFileEntry]:
     """`-c name=value` as entries; 7d or 10GiB as plain numbers."""
-    from logctl.admin.configs.amounts import plain_setting
+    from logctl.amounts import plain_setting
     from logctl.engine.config.config_file import ConfigFileEntry
 
     entries = []

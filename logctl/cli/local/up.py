@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from logctl.admin.durations import parse_timeout_s
 from logctl.cli.local.foreground import (
     entries_of_one,
     prepare_secured,
@@ -31,6 +30,7 @@ from logctl.cli.local.starting import (
     next_steps,
 )
 from logctl.cli.shell.output import note, write
+from logctl.durations import parse_timeout_s
 from logctl.errors import Declined, OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.start_options import remembered_if_started

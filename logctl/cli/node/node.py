@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Annotated, TypedDict
 
 import typer
 
-from logctl.admin.durations import parse_timeout_s
 from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import time_text
@@ -36,6 +35,7 @@ from logctl.cli.node.remote import register_remote
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.output import note
 from logctl.cli.shell.registered import add_changes
+from logctl.durations import parse_timeout_s
 from logctl.errors import Declined, UsageError
 from logctl.local import local_nodes
 from logctl.local.start_options import StartOptions, load, save

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict
 
 import typer
 
-from logctl.admin.durations import parse_duration_s, parse_timeout_s
 from logctl.admin.listings.columns import USEFUL, plain
 from logctl.admin.listings.listing import Listing, View
 from logctl.cli.shell import output
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.exits import Exit, exit_code_for
 from logctl.cli.shell.options import ContextName, Yes
+from logctl.durations import parse_duration_s, parse_timeout_s
 from logctl.errors import Declined, LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:

@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from logctl.admin.durations import parse_duration_s
 from logctl.cli.record.options import Isolation, NullValue, Partitions, Start, Stop, as_bytes, topics_of
 from logctl.cli.shell.command import talking
+from logctl.durations import parse_duration_s
 from logctl.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.records.consumer import ConsumeOptions
     from logctl.cli.record.output import Printed
+    from logctl.client.consumer import ConsumeOptions
 
 
 class RecordForm(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
@@ -149,7 +149,7 @@ def _topics(
     import fnmatch
     import re
 
-    from logctl.admin.topics.topics import is_pattern
+    from logctl.client.names import is_pattern
 
     given = topics_of(topics, named) if include is None or topics or named else []
     if include is None and not any(map(is_pattern, given)):
@@ -179,7 +179,7 @@ def _options(
     follow: bool,
     idle: str | None,
 ) -> ConsumeOptions:
-    from logctl.admin.records.consumer import ConsumeOptions
+    from logctl.client.consumer import ConsumeOptions
     from logctl.client.positions import END, parse_position
 
     if at_most is not None and at_most < 0:

@@ -11,10 +11,10 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.text import neutral_text
 from logctl.admin.listings.units import count_text, rate_count_text
-from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered, Notice
 from logctl.admin.records.text import Writer
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, Notice
 
 if TYPE_CHECKING:
     from logctl.admin.records.masks import Masked

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple, TypedDict
 
 import typer
 
-from logctl.admin.durations import parse_duration_s
 from logctl.admin.listings.columns import DETAIL, NEEDED, USEFUL, Column, count, duration, plain, rate, size
 from logctl.admin.listings.listing import Listing, View
 from logctl.admin.listings.units import count_text, rate_count_text, rate_text
@@ -23,13 +22,14 @@ from logctl.cli.shell import output
 from logctl.cli.shell.command import reading
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.options import Yes
+from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.perf import Load, PerfResult
-    from logctl.admin.records.producer import ProduceOptions, Producer
     from logctl.cli.record.input import Interrupts
+    from logctl.client.producer import ProduceOptions, Producer
 
 DEFAULT_RECORDS = 100_000
 
@@ -129,8 +129,8 @@ def perf_command(
       logctl record perf -n 200000 --size 1000
     """
     from logctl.admin.records.perf import Load
-    from logctl.admin.records.producer import ProduceOptions
     from logctl.cli.record.input import Interrupts
+    from logctl.client.producer import ProduceOptions
 
     _check(mode, topic, (records, size, rate, batch_size, partitions))
     duration_s = None if duration is None else parse_duration_s(duration)
@@ -191,7 +191,7 @@ def _made(session: Session, partitions: int, replication_factor: int | None, kee
 
 def _confirm(session: Session, topic: str, load: Load, yes: bool) -> None:
     from logctl.admin.changes.operation import Plan, Risk, Step
-    from logctl.admin.changes.runner import ChangeRun
+    from logctl.admin.runner import ChangeRun
     from logctl.cli.shell.confirm import confirm
 
     count = "records" if load.records is None else f"{count_text(load.records)} records"
@@ -215,7 +215,7 @@ class _Run(NamedTuple):
 
     def produce(self, options: ProduceOptions) -> MeasuredPhase:
         from logctl.admin.records.perf import produce_load
-        from logctl.admin.records.producer import Producer
+        from logctl.client.producer import Producer
 
         def make(done: Callable[[list[int]], None]) -> Producer:
             producer = Producer(self.session.cluster, self.topic, options, lambda: int(time.time() * 1000), done)
@@ -229,8 +229,8 @@ class _Run(NamedTuple):
         return _phase("produce", self.topic, measured)
 
     def consume(self, count: int | None) -> MeasuredPhase:
-        from logctl.admin.records.consumer import ConsumeOptions, Consumer
         from logctl.admin.records.perf import consume_load
+        from logctl.client.consumer import ConsumeOptions, Consumer
 
         consumer = Consumer(
             self.session.cluster, [self.topic], ConsumeOptions(at_most=count, timeout_s=self.session.timeout_s)

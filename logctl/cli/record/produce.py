@@ -74,9 +74,9 @@ def produce_command(
     Example:
       printf 'k1:one\\nk2:two\\n' | logctl record produce orders --key-separator :
     """
-    from logctl.admin.records.producer import ProduceOptions
     from logctl.cli.record.input import check
     from logctl.cli.record.producing import Source, produce
+    from logctl.client.producer import ProduceOptions
 
     plain: dict[str, Any] = {
         "--key-separator": key_separator, "--key": key, "--header": headers or None, "--timestamp": timestamp

@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from logctl.admin.contexts.session import Session
-from logctl.admin.records.producer import ProduceOptions, Producer, Tally
 from logctl.admin.records.text import LineFormat, Parsed
 from logctl.cli.record import input as intake
 from logctl.cli.shell import output
 from logctl.cli.shell.confirm import check_allowed
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.throttling import announcer
+from logctl.client.producer import ProduceOptions, Producer, Tally
 from logctl.errors import LogctlError, OperationFailed, PartialFailure, UsageError
 from logctl.files.text import source_name
 

@@ -21,10 +21,10 @@ from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.records.batch_reader import BatchReader
-    from logctl.admin.records.consumer import ConsumeOptions
     from logctl.admin.records.sent import SentResult
     from logctl.admin.records.verify import PartitionCheck
+    from logctl.client.batch_reader import BatchReader
+    from logctl.client.consumer import ConsumeOptions
     from logctl.client.positions import Place
 
 
@@ -122,8 +122,8 @@ def verify_command(
     Example:
       logctl record verify orders --from -100000
     """
-    from logctl.admin.records.batch_reader import BatchReader
-    from logctl.admin.records.consumer import ConsumeOptions
+    from logctl.client.batch_reader import BatchReader
+    from logctl.client.consumer import ConsumeOptions
     from logctl.client.positions import END, parse_position
 
     chosen = tuple(dict.fromkeys(partitions)) if partitions else None
@@ -145,8 +145,8 @@ def verify_command(
 
 def _verify(session: Session, reader: BatchReader) -> dict[Place, PartitionCheck]:
     """Read everything, and keep an account of each partition."""
-    from logctl.admin.records.batch_reader import Batches, PartitionUnreadable, PositionMoved
     from logctl.admin.records.verify import PartitionCheck
+    from logctl.client.batch_reader import Batches, PartitionUnreadable, PositionMoved
 
     places = reader.starts()
     compacted = _compacted(session, sorted({topic for topic, _ in places}))
@@ -173,7 +173,7 @@ def _verify(session: Session, reader: BatchReader) -> dict[Place, PartitionCheck
 
 def _compacted(session: Session, topics: list[str]) -> dict[str, bool]:
     """May compaction have taken records from a topic? Where that is kept from us, gaps are taken for compaction's."""
-    from logctl.admin.configs.configs import Entity, describe_settings
+    from logctl.client.configs import Entity, describe_settings
 
     found: dict[str, bool] = {}
     for topic in topics:
@@ -198,8 +198,8 @@ def _check_file(name: str) -> str:
 
 def _compare(session: Session, topics: list[str], options: ConsumeOptions, name: str) -> SentResult:
     """The values of a file beside the committed records of the topics."""
-    from logctl.admin.records.consumer import Consumer, Delivered
     from logctl.admin.records.sent import SentCheck
+    from logctl.client.consumer import Consumer, Delivered
 
     comparison = SentCheck()
     for number, line in enumerate(_lines(name), 1):

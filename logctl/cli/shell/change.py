@@ -1,6 +1,6 @@
 """Every change at the terminal: plan -> preview -> confirm -> execute -> verify -> exit code.
 
-`admin/changes/runner` does the work; here are the flags, the questions and the report.
+`admin/runner` does the work; here are the flags, the questions and the report.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ from typing import NamedTuple
 from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Operation, Unresolved
 from logctl.admin.changes.preview import preview
-from logctl.admin.changes.runner import Answer, ChangeRun, Origin, plan_change, take_up
 from logctl.admin.contexts.session import Session
+from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change, take_up
 from logctl.cli.shell import output
 from logctl.cli.shell.confirm import confirm
 from logctl.cli.shell.exits import Exit

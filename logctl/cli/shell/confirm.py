@@ -7,10 +7,10 @@ import sys
 from logctl.admin.changes.guard import GuardVerdict, rule
 from logctl.admin.changes.operation import Plan, Step
 from logctl.admin.changes.preview import step_line
-from logctl.admin.changes.runner import Answer, ChangeRun, facts, refuse, ruling
 from logctl.admin.contexts.contexts import Context
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral
+from logctl.admin.runner import Answer, ChangeRun, facts, refuse, ruling
 from logctl.cli.shell.output import note
 from logctl.errors import Declined, UsageError
 

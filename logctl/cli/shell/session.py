@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from logctl.admin.contexts.session import ClusterTarget, FrontEnd, Session, open_session
-from logctl.admin.durations import parse_timeout_s
 from logctl.cli.shell.output import Progress, note, warn
 from logctl.cli.shell.prompts import ask_unseen, choose_unseen
 from logctl.cli.shell.throttling import announcer
+from logctl.durations import parse_timeout_s
 
 
 @contextmanager

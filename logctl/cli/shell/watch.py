@@ -12,13 +12,13 @@ import time
 from collections.abc import Callable
 from typing import Final
 
-from logctl.admin.durations import parse_duration_s
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import time_text
 from logctl.cli.shell import output
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format, Layout
+from logctl.durations import parse_duration_s
 from logctl.errors import LogctlError
 
 _HOME_AND_CLEAR: Final = "\x1b[H\x1b[J"

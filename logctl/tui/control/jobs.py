@@ -31,9 +31,9 @@ from logctl.admin.changes.executor import (
 from logctl.admin.changes.guard import GuardVerdict, Ruling
 from logctl.admin.changes.outcomes import outcome, progress_text
 from logctl.admin.changes.preview import Preview, preview
-from logctl.admin.changes.runner import Answer, ChangeRun
 from logctl.admin.changes.undo import has_way_back
 from logctl.admin.contexts.session import FrontEnd, Session
+from logctl.admin.runner import Answer, ChangeRun
 from logctl.errors import Cancelled, LogctlError, OperationFailed, PartialFailure
 from logctl.tui.data.collect import Item, Reading, ReadItems
 

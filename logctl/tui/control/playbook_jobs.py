@@ -10,7 +10,6 @@ from logctl.admin.changes.arguments import Argument, ChangeArgument
 from logctl.admin.changes.executor import Event
 from logctl.admin.changes.guard import Ruling
 from logctl.admin.changes.operation import Plan, Step
-from logctl.admin.changes.runner import Answer, ruling
 from logctl.admin.playbooks.parameters import FORM_TYPES, values_of
 from logctl.admin.playbooks.planning import TOLD, PlaybookPlanner
 from logctl.admin.playbooks.remote_access import machines
@@ -24,6 +23,7 @@ from logctl.admin.playbooks.run import (
     PlaybookWaits,
 )
 from logctl.admin.playbooks.runs import BEGUN
+from logctl.admin.runner import Answer, ruling
 from logctl.errors import OperationFailed
 
 if TYPE_CHECKING:

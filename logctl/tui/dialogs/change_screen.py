@@ -15,17 +15,17 @@ from textual.widgets import Input, Static
 from logctl.admin.changes.arguments import ChangeArgument
 from logctl.admin.changes.guard import GuardVerdict
 from logctl.admin.changes.registry import RegisteredChange
-from logctl.admin.changes.runner import Origin, plan_change, take_up
 from logctl.admin.listings.text import neutral
+from logctl.admin.runner import Origin, plan_change, take_up
 from logctl.errors import Declined, LogctlError, UsageError
 from logctl.tui.control.jobs import Job, JobState, MakeRun
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.widgets.columns import aligned
 
 if TYPE_CHECKING:
-    from logctl.admin.changes.runner import ChangeRun
     from logctl.admin.contexts.session import Session
     from logctl.admin.listings.columns import Column
+    from logctl.admin.runner import ChangeRun
     from logctl.tui.app import DashboardApp
     from logctl.tui.control.playbook_jobs import PlaybookForm
 

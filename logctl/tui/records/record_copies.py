@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Final
 
 from logctl.admin.changes.executor import Event, Verified
 from logctl.admin.changes.operation import Change, Plan, Step
-from logctl.admin.changes.runner import Answer, ChangeRun, refuse
 from logctl.admin.changes.snapshot import Resource
 from logctl.admin.records.browse import TopicScan, read_record
 from logctl.admin.records.copies import write_copy
 from logctl.admin.records.text import as_json
+from logctl.admin.runner import Answer, ChangeRun, refuse
 from logctl.errors import Declined, OperationFailed, UsageError
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ class CopyTarget:
 
     def __init__(self, text: str) -> None:
         """Raises UsageError."""
-        from logctl.admin.topics.topics import check_name
+        from logctl.client.names import check_name
 
         self.topic, colon, number = text.strip().partition(":")
         check_name(self.topic)

@@ -6,8 +6,7 @@ import re
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import size_text
-from logctl.admin.records.text import iso_time
+from logctl.admin.listings.units import iso_time, size_text
 from logctl.tui.widgets.columns import MUTED, TableColumn
 
 if TYPE_CHECKING:

@@ -13,9 +13,8 @@ from textual.message import Message
 from textual.widgets import Static
 
 from logctl.admin.listings.text import neutral
-from logctl.admin.listings.units import size_text
+from logctl.admin.listings.units import iso_time, size_text
 from logctl.admin.records.decoding import AUTO, PAYLOAD_FORMS, PayloadDecoder
-from logctl.admin.records.text import iso_time
 from logctl.errors import LogctlError
 from logctl.tui.dialogs.dialog import Dialog
 from logctl.tui.widgets.long_text import LongText, broken

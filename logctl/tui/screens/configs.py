@@ -13,8 +13,8 @@ from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import MUTED, TableColumn, listed
 
 if TYPE_CHECKING:
-    from logctl.admin.configs.configs import Entity
     from logctl.admin.contexts.session import Session
+    from logctl.client.configs import Entity
     from logctl.tui.data.store import ReadingStore
 
 _ARGUMENTS: Final = {
@@ -33,7 +33,7 @@ _SPARE: Final = {"FROM": 1, "DEFAULT": 2}
 
 def entity_of(argument: str) -> Entity:
     """'orders' is a topic; 'broker 1', 'group billing' and 'all brokers' name another kind. Raises UsageError."""
-    from logctl.admin.configs.configs import Entity
+    from logctl.client.configs import Entity
 
     kind, _, name = argument.partition(" ")
     entity = Entity(kind, name.strip()) if kind in _ARGUMENTS and name.strip() else Entity("topic", argument)
@@ -94,8 +94,8 @@ class ConfigsView(ResourceView):
         return f"{self.title} {self._entity}"
 
     def _read(self, session: Session, visible: Sequence[str]) -> ReadItems:
-        from logctl.admin.configs.configs import describe_settings
         from logctl.admin.configs.listing import setting_item
+        from logctl.client.configs import describe_settings
 
         configs = describe_settings(session.cluster, self._entity, session.deadline)
         items = [setting_item(self._entity, config) for config in configs]

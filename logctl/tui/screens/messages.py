@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, cast
 
-from logctl.admin.topics.topics import check_name
+from logctl.client.names import check_name
 from logctl.client.positions import parse_position
 from logctl.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard

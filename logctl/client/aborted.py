@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from logctl.admin.records.message_sets import iter_converted
+from logctl.client.message_sets import iter_converted
 from logctl.wire.records import CONTROL_ABORT, BatchHeader, control_type
 
 

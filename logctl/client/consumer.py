@@ -25,10 +25,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.records.aborted import batches_read
-from logctl.admin.topics.topics import check_name, unknown_topics
+from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Call
+from logctl.client.names import check_name, unknown_topics
 from logctl.client.positions import BEGINNING, END, Place, Position, PositionKind, Range, ranges, resolve
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, leaderless, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
@@ -188,7 +188,7 @@ class Consumer:
     def _resolve(self, position: Position, held: Mapping[Place, Range], deadline: Deadline) -> dict[Place, int]:
         if position.kind is not PositionKind.BEFORE_END:
             return resolve(self._cluster, position, held, self._options.committed, deadline)
-        from logctl.admin.records.last_records import last_records_start
+        from logctl.client.last_records import last_records_start
 
         starts = last_records_start(self._cluster, held, position.value, self._options)
         deadline.renew()

@@ -34,12 +34,12 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.records.partitioner import Sticky, partition_for
-from logctl.admin.topics.auto_created import request_creation
-from logctl.admin.topics.topics import check_name, near_names, unknown_topics
+from logctl.client.auto_created import request_creation
 from logctl.client.connections import Lost
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Call
+from logctl.client.names import check_name, near_names, unknown_topics
+from logctl.client.partitioner import Sticky, partition_for
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, refusal
 from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
-from logctl.admin.records.consumer import ConsumeOptions, Consumer, Notice
+from logctl.client.consumer import ConsumeOptions, Consumer, Notice
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed

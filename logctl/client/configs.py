@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.configs.amounts import in_unit_of
+from logctl.amounts import in_unit_of
 from logctl.client.capabilities import need
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline

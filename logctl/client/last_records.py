@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from logctl.admin.records.consumer import ConsumeOptions, Consumer, Delivered, UnreadableBatch
+from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, UnreadableBatch
 from logctl.client.deadline import Deadline
 from logctl.client.positions import Place, Range
 from logctl.client.routing import Cluster

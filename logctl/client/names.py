@@ -1,0 +1,61 @@
+"""Valid topic names, and suggestions for a misspelt name."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from logctl.errors import OperationFailed, UsageError
+
+_LEGAL_NAME: Final = re.compile(r"[a-zA-Z0-9._-]{1,249}")
+
+
+def legal(name: str) -> bool:
+    return _LEGAL_NAME.fullmatch(name) is not None and name not in (".", "..")
+
+
+def check_name(name: str) -> None:
+    """Raises UsageError for a name that Kafka would refuse."""
+    if not legal(name):
+        raise UsageError(
+            f"{name!r} is not a valid topic name",
+            "use 1 to 249 letters, digits, '.', '_' or '-'; the names '.' and '..' are not allowed",
+        )
+
+
+def is_pattern(name: str) -> bool:
+    """Does it hold one of the shell's wildcards? None of them is legal in a topic's name."""
+    return any(character in name for character in "*?[")
+
+
+def refuse_patterns(names: Iterable[str], flag: str = "--matching") -> None:
+    """What changes topics takes names; a pattern has to be asked for with `flag`. Raises UsageError."""
+    for name in names:
+        if is_pattern(name):
+            raise UsageError(
+                f"{name} is not a valid topic name", f"to select every matching topic, use {flag} '{name}'"
+            )
+
+
+def unknown_topics(names: Sequence[str], existing: Sequence[str]) -> OperationFailed:
+    """The refusal for topics that do not exist, with names that look alike."""
+    what = f"topic {names[0]} does not exist" if len(names) == 1 else f"topics do not exist: {', '.join(names)}"
+    near = near_names(names[0], existing)
+    if near:
+        return OperationFailed(what, f"did you mean {' or '.join(near)}?")
+    return OperationFailed(what, f"run `logctl topic create {names[0]}` to create the topic" if legal(names[0]) else "")
+
+
+def near_names(name: str, existing: Iterable[str]) -> list[str]:
+    """At most three existing names that look like `name`, nearest first."""
+    from difflib import get_close_matches
+
+    return get_close_matches(name, list(existing), n=3, cutoff=0.7)
+
+
+def or_near(sentence: str, names: Iterable[str], existing: Iterable[str]) -> str:
+    """The sentence, with existing names that look like one of `names` but are none of them."""
+    there = list(existing)
+    near = list(dict.fromkeys(one for name in names if name not in there for one in near_names(name, there)))
+    return f"{sentence} (did you mean {' or '.join(near)}?)" if near else sentence
