@@ -1,10 +1,10 @@
 name: compact-now
 description: |
-  Compact topics now, and wait until that is done: the newest record of each key stays.
+  Compact topics now, and wait until compaction has finished. The newest record of each key is kept.
 
-  Without it a log is compacted once enough of it is dirty (`min.cleanable.dirty.ratio`). Clients are not interrupted.
+  Normally a log is compacted only when dirty enough (`min.cleanable.dirty.ratio`). Clients are not interrupted.
 parameters:
-  compacted: {type: list, description: "The topics, with commas between them; cleanup.policy=compact is set there."}
+  compacted: {type: list, description: "Comma-separated topics to compact; each must have cleanup.policy=compact."}
 steps:
   - name: every partition has a leader
     check: cluster.offline_partitions == 0

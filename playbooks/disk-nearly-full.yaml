@@ -2,13 +2,13 @@ name: disk-nearly-full
 description: |
   Make room on full disks: delete the old records of one topic, and wait until the disks have room.
 
-  Its retention stays as it is. Deleted records cannot be brought back.
+  The topic's retention settings are not changed. Deleted records cannot be restored.
 parameters:
-  topic: {type: topic, description: The topic that loses its old records.}
-  keep: {type: duration, description: How old the records may be that stay., default: 24h}
+  topic: {type: topic, description: The topic to delete old records from.}
+  keep: {type: duration, description: Keep records newer than this duration., default: 24h}
   full:
     type: number
-    description: The share of a disk from which it counts as full.
+    description: The used fraction at which a disk counts as full.
     default: 0.85
     check: value > 0.0 && value <= 1.0
 steps:
@@ -24,4 +24,4 @@ steps:
   - name: the disks have room
     until: brokers.all(b, b.disk_used == null || b.disk_used < full)
     deadline: 10m
-    otherwise: a disk is still full; run it again for another topic, or keep less
+    otherwise: a disk is still full; run the playbook for another topic, or lower the parameter keep

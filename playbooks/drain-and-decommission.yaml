@@ -1,13 +1,13 @@
 name: drain-and-decommission
 description: |
-  Take a broker out of the cluster for good: its replicas move to the others first.
+  Move a broker's replicas to the other brokers, then remove the broker from the cluster permanently.
 
-  A node of this machine is stopped. One that runs elsewhere must be stopped there when the playbook says so; then
-  `logctl playbook resume last` goes on.
+  A node on this machine is stopped automatically. Stop a node on another machine when the playbook asks, then
+  continue with `logctl playbook resume last`.
 parameters:
-  node: {type: broker, description: The id of the broker that leaves.}
-  throttle: {type: text, description: "What each broker may send and take for it a second: 50MiB, auto or none.", default: auto}
-  data: {type: text, description: The data folder of the node if it runs here; yours if it is not given., default: null}
+  node: {type: broker, description: The id of the broker to remove.}
+  throttle: {type: text, description: "Replication limit per broker and second: 50MiB, auto or none.", default: auto}
+  data: {type: text, description: The data folder of a local node; by default your own data folder., default: null}
 steps:
   - name: no replica is missing
     check: cluster.under_replicated == 0
@@ -15,7 +15,7 @@ steps:
   - name: move the replicas of broker ${node} to the others
     change: node drain
     with: {node: "${node}", throttle: "${throttle}"}
-  - name: broker ${node} holds nothing
+  - name: broker ${node} holds no replicas
     until: "!partitions.exists(p, node in p.replicas)"
     deadline: 10m
   - name: take node ${node} out of the cluster

@@ -1,10 +1,10 @@
 name: failover-drill
 description: |
-  Stop the active controller of a cluster on this machine, see that another node takes over, and start it again.
+  Stop the active controller of a cluster on this machine, start the node again, and check that another node took over.
 
-  Producers and consumers of replicated topics go on meanwhile.
+  Producers and consumers of replicated topics keep working during the drill.
 parameters:
-  data: {type: text, description: The data folder of the nodes; yours if it is not given., default: null}
+  data: {type: text, description: The data folder of the nodes; by default your own data folder., default: null}
 steps:
   - name: the cluster can lose a node
     check: size(brokers) >= 3 && cluster.under_replicated == 0

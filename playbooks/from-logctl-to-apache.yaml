@@ -3,19 +3,19 @@ description: |
   Let Apache Kafka take over the data of a single logctl node. Clients have to wait meanwhile, about a minute.
 
   Nothing is converted: address, topics, offsets and groups stay. `logctl playbook rollback last` gives the data back to
-  a logctl node. If Apache Kafka does not start, that happens at once. The machine needs Java 17; Maven fetches Apache
+  a logctl node. If Apache Kafka does not start, rollback is automatic. The machine needs Java 17; Maven fetches Apache
   Kafka, unless `options` name an unpacked distribution.
 parameters:
-  host: {type: text, description: The machine of the node as the context's inventory calls it., default: localhost}
-  data: {type: text, description: The data folder of the node; that of its user if it is not given., default: null}
+  host: {type: text, description: The name of the node's machine in the context's inventory., default: localhost}
+  data: {type: text, description: The data folder of the node; by default the login user's data folder., default: null}
   options:
     type: list
-    description: "Options for `logctl up`, with commas between them: --heap,2g or --kafka-home,/opt/kafka."
+    description: "Comma-separated options for `logctl up`: --heap,2g or --kafka-home,/opt/kafka."
     default: []
 steps:
-  - name: it is a single node, and all of its partitions can be read
+  - name: the cluster is a single node, and all partitions can be read
     check: size(brokers) == 1 && cluster.offline_partitions == 0
-    otherwise: only a single node whose partitions are all there can change its engine
+    otherwise: only a single node without offline partitions can change its engine
   - name: fetch Apache Kafka
     run: [logctl, engine, install, apache]
     hosts: ${host}
@@ -31,7 +31,7 @@ steps:
         run: "${['logctl', 'up', '--engine=logctl', '--detach'] + (data == null ? [] : ['--data=' + data])}"
         hosts: ${host}
         deadline: 2m
-  - name: start Apache Kafka on its data
+  - name: start Apache Kafka on the node's data
     run: >-
       ${['logctl', 'up', '--engine=apache', '--detach', '--timeout=4m']
       + (data == null ? [] : ['--data=' + data]) + options}

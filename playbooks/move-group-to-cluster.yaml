@@ -1,20 +1,20 @@
 name: move-group-to-cluster
 description: |
-  Let a consumer group go on in another cluster, which has the same topics: from MirrorMaker, say.
+  Move a consumer group to another cluster that has copies of its topics, for example from MirrorMaker.
 
-  Run it on the new cluster. Offsets differ there, so the group begins at a time: that of its oldest unread record. Once
+  Run against the new cluster. Offsets differ there, so the group starts at the time of its oldest unread record. Once
   the group is stopped, `logctl group lag GROUP` on the old cluster shows in TIME-LAG how long ago that was; where
   nothing is unread, take a time shortly before it was stopped. No record is skipped if the copies have the timestamps
   of the originals; some are read again. A group whose offsets MirrorMaker translates (sync.group.offsets.enabled) does
-  not need this.
+  not need this playbook.
 parameters:
   group: {type: group, description: The consumer group.}
-  read: {type: list, description: "The topics that it reads, as the new cluster calls them, with commas between them."}
-  since: {type: text, description: "The time of its oldest unread record, in UTC: 2026-01-31T12:00:00."}
+  read: {type: list, description: "Comma-separated topics that the group reads, by their names in the new cluster."}
+  since: {type: text, description: "The time of the group's oldest unread record, in UTC: 2026-01-31T12:00:00."}
 steps:
   - name: the new cluster has the topics
     check: read.all(name, topics.exists(t, t.name == name))
-    otherwise: some of the topics are not in this cluster; `logctl topic list` shows what they are called here
+    otherwise: some of the topics are not in this cluster; check their names with `logctl topic list`
   - approve: Is every consumer of ${group} on the old cluster stopped?
   - name: group ${group} has no members here
     until: "!groups.exists(g, g.name == group && g.state != 'Empty')"

@@ -1,12 +1,12 @@
 name: move-group-to-topic
 description: |
-  Let a consumer group read another topic from its beginning, instead of the one that it reads now.
+  Switch a consumer group from its current topic to the beginning of another topic.
 
-  The new topic is made like the old one if it does not exist. The group must be stopped while its positions change.
+  If the new topic does not exist, it is created like the old topic. The group must be stopped while its offsets change.
 parameters:
   group: {type: group, description: The consumer group.}
-  old: {type: topic, description: The topic that it reads now.}
-  new: {type: topic, description: The topic that it is to read.}
+  old: {type: topic, description: The topic that the group reads now.}
+  new: {type: topic, description: The topic that the group will read.}
 steps:
   - name: create ${new} like ${old}
     change: topic clone
@@ -19,7 +19,7 @@ steps:
   - name: put ${group} at the beginning of ${new}
     change: group reset
     with: {groups: ["${group}"], topic: ["${new}"], to_earliest: true}
-  - name: forget the positions in ${old}
+  - name: delete the group's offsets in ${old}
     change: group delete-offsets
     with: {group: "${group}", topic: ["${old}"]}
   - tell: start the consumers of ${group} with the topic ${new}

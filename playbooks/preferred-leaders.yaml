@@ -2,7 +2,7 @@ name: preferred-leaders
 description: |
   Make the preferred replicas leaders again, as after a restart of brokers.
 
-  Waits first until every replica is in sync, since only those can lead.
+  Waits first until every replica is in sync, since only in-sync replicas can lead.
 steps:
   - name: every replica is in sync
     until: cluster.under_replicated == 0

@@ -2,11 +2,11 @@ name: raise-replication-factor
 description: |
   Give every partition of a topic more replicas, and wait until they are in sync.
 
-  The new replicas go to racks that the partitions have none in, where there are such.
+  Where possible, new replicas are placed in racks that hold no replica of the partition yet.
 parameters:
-  topic: {type: topic, description: The topic.}
-  factor: {type: integer, description: How many replicas each partition shall have., default: 3, check: value >= 1}
-  throttle: {type: text, description: "What each broker may send and take for it a second: 50MiB, auto or none.", default: auto}
+  topic: {type: topic, description: The topic that gets more replicas.}
+  factor: {type: integer, description: The new replication factor., default: 3, check: value >= 1}
+  throttle: {type: text, description: "Replication limit per broker and second: 50MiB, auto or none.", default: auto}
 steps:
   - name: no partition is without a leader
     check: cluster.offline_partitions == 0

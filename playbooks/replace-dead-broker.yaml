@@ -1,20 +1,20 @@
 name: replace-dead-broker
 description: |
-  Give the replicas of a broker that is lost to a new one, and unregister it.
+  Reassign the replicas of a lost broker to a new broker, and unregister the lost broker.
 
   Start the new broker first, with another id. Partitions whose only replica was on the lost broker cannot be copied.
 parameters:
   dead: {type: broker, description: The id of the broker that is lost.}
-  new: {type: broker, description: The id of the broker that takes its place.}
-  throttle: {type: text, description: "What each broker may send and take for it a second: 50MiB, auto or none.", default: auto}
+  new: {type: broker, description: The id of the replacement broker.}
+  throttle: {type: text, description: "Replication limit per broker and second: 50MiB, auto or none.", default: auto}
 steps:
   - name: broker ${dead} is down
     check: "!brokers.exists(b, b.id == dead)"
-    otherwise: broker ${dead} is running; take it out with the playbook drain-and-decommission
+    otherwise: broker ${dead} is running; remove a running broker with the playbook drain-and-decommission
   - name: broker ${new} is in the cluster
     until: brokers.exists(b, b.id == new)
     deadline: 2m
-    otherwise: broker ${new} is not in the cluster; start it, and run this again
+    otherwise: broker ${new} is not in the cluster; start the broker, and run the playbook again
   - name: copy the replicas of broker ${dead} to broker ${new}
     change: reassign execute
     with: {replace: ["${dead}=${new}"], throttle: "${throttle}"}

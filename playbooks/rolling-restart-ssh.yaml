@@ -2,16 +2,16 @@ name: rolling-restart-ssh
 description: |
   Restart the brokers of other machines one after the other, the active controller last.
 
-  The machines are those of the context's inventory, which has the id of each node.
+  The context's inventory must list each broker's machine with its node id.
 parameters:
   blocking:
     type: boolean
-    description: Go on even if partitions have no other replica in sync, and cannot be used meanwhile.
+    description: Restart a broker even if partitions without another in-sync replica go offline meanwhile.
     default: false
 steps:
   - name: no replica is missing
     check: cluster.under_replicated == 0 && size(cluster.missing_brokers) == 0
-    otherwise: restart nothing while replicas are missing; `logctl cluster health` shows which
+    otherwise: cannot restart brokers while replicas are missing; run `logctl cluster health` for details
   - for_each: broker
     order: active controller last
     steps:

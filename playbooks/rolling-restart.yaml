@@ -2,20 +2,24 @@ name: rolling-restart
 description: |
   Restart all nodes of this machine one after the other, the active controller last.
 
-  A restart that would make partitions unreadable or refuse writes is refused. The next node is stopped once every
-  replica is in sync. At the end the preferred replicas lead again.
+  A restart that would make partitions unreadable or refuse writes is refused without `-p blocking=true`.
+  The next node is stopped once every replica is in sync. At the end the preferred replicas lead again.
 parameters:
-  data: {type: text, description: The data folder of the nodes; yours if it is not given., default: null}
+  data: {type: text, description: The data folder of the nodes; by default your own data folder., default: null}
+  blocking:
+    type: boolean
+    description: Restart a node even if partitions become unreadable or refuse writes meanwhile.
+    default: false
 steps:
   - name: no replica is missing
     check: cluster.under_replicated == 0 && size(cluster.missing_brokers) == 0
-    otherwise: restart nothing while replicas are missing; `logctl cluster health` shows which
+    otherwise: cannot restart brokers while replicas are missing; run `logctl cluster health` for details
   - for_each: broker
     order: active controller last
     steps:
       - name: restart node ${broker.id}
         change: node restart
-        with: {nodes: ["${string(broker.id)}"], data: "${data}"}
+        with: {nodes: ["${string(broker.id)}"], data: "${data}", blocking: "${blocking}"}
         gate: [offline-partitions, under-replicated]
         undo: none
   - name: every replica is in sync

@@ -2,12 +2,12 @@ name: rolling-upgrade
 description: |
   Install a new version on the machines of all brokers, and restart one after the other, the active controller last.
 
-  The machines are those of the context's inventory, which has the id of each node. The command that installs is yours,
-  and is run on each machine. Feature levels are raised at the end, if a release is given.
+  The context's inventory must list each broker's machine with its node id. The command in the parameter `install`
+  is run on each machine. Feature levels are raised at the end, if a release is given.
 parameters:
   install:
     type: list
-    description: "The command that installs the new version: its program and arguments, with commas between them."
+    description: "The command that installs the new version: its program and arguments, separated by commas."
   release:
     type: text
     description: The release whose feature levels are set when all brokers run it, such as 4.4; none if not given.
@@ -15,7 +15,7 @@ parameters:
 steps:
   - name: no replica is missing
     check: cluster.under_replicated == 0 && size(cluster.missing_brokers) == 0
-    otherwise: restart nothing while replicas are missing; `logctl cluster health` shows which
+    otherwise: cannot restart brokers while replicas are missing; run `logctl cluster health` for details
   - for_each: broker
     order: active controller last
     steps:

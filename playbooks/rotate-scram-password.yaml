@@ -1,14 +1,14 @@
 name: rotate-scram-password
 description: |
-  Give a user a new password without an interruption: beside the old one, until all clients have the new one.
+  Change a user's password without downtime: the old password stays valid until all clients use the new password.
 
   A user has a password for each mechanism. Clients go from one mechanism to the other together with the password.
   No client may use the mechanism `new` yet: a password that the user has for it is replaced at once.
 parameters:
-  user: {type: text, description: The user.}
+  user: {type: text, description: The user whose password is changed.}
   password:
     type: text
-    description: "Where the new password is: env:NAME, file:PATH or keyring:SERVICE/USER, never the password itself."
+    description: "Source of the new password: env:NAME, file:PATH or keyring:SERVICE/USER, never the password itself."
     check: value.startsWith('env:') || value.startsWith('file:') || value.startsWith('keyring:')
   old:
     type: text
@@ -23,7 +23,7 @@ parameters:
 steps:
   - name: the mechanisms differ
     check: old != new
-    otherwise: the new password needs the mechanism that is not in use, or clients with the old one are locked out
+    otherwise: the new password needs the mechanism that is not in use, or clients with the old password are locked out
   - name: give ${user} a password for ${new}
     change: user alter
     with: {name: "${user}", password: "${password}", mechanism: "${new}"}

@@ -2,17 +2,17 @@ name: rotate-tls-certificates
 description: |
   Install new certificates on the machines of all brokers, and restart one after the other, the active controller last.
 
-  The machines are those of the context's inventory, which has the id of each node. The command that installs them is
-  yours, and is run on each machine: certbot, a copy from a vault. Certificates of the old and the new authority must be
+  The context's inventory must list each broker's machine with its node id. The command in the parameter `install`
+  runs on each machine, such as certbot or a copy from a vault. Certificates of the old and the new authority must be
   trusted while both are in use.
 parameters:
   install:
     type: list
-    description: "The command that installs the new certificate: its program and arguments, with commas between them."
+    description: "The command that installs the new certificate: its program and arguments, separated by commas."
 steps:
   - name: no replica is missing
     check: cluster.under_replicated == 0 && size(cluster.missing_brokers) == 0
-    otherwise: restart nothing while replicas are missing; `logctl cluster health` shows which
+    otherwise: cannot restart brokers while replicas are missing; run `logctl cluster health` for details
   - for_each: broker
     order: active controller last
     steps:

@@ -2,13 +2,13 @@ name: secure-running-cluster
 description: |
   Give the nodes of this machine TLS, passwords and ACLs without stopping the cluster or changing its addresses.
 
-  Clients without a login keep working. When all have one, `logctl node secure require` refuses the others.
+  Clients without a login keep working. Once all clients log in, run `logctl node secure require` to require logins.
 parameters:
-  data: {type: text, description: The data folder of the nodes; yours if it is not given., default: null}
+  data: {type: text, description: The data folder of the nodes; by default your own data folder., default: null}
 steps:
   - name: no replica is missing
     check: cluster.under_replicated == 0 && size(cluster.missing_brokers) == 0
-    otherwise: restart nothing while replicas are missing; `logctl cluster health` shows which
+    otherwise: cannot restart brokers while replicas are missing; run `logctl cluster health` for details
   - name: listeners accept TLS and logins
     change: node secure
     with: {stage: allow, data: "${data}"}

@@ -1,6 +1,6 @@
 name: weekly-health-report
 description: |
-  Write what is wrong with the cluster, how full its brokers are, and its largest topics. Changes nothing.
+  Report the cluster's health findings, the disk usage of its brokers, and its largest topics. Changes nothing.
 steps:
   - tell: |-
       Cluster ${cluster.id}: ${size(brokers)} brokers, ${size(topics)} topics, ${size(partitions)} partitions

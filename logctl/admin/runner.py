@@ -172,7 +172,7 @@ def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED,
         if secrets_missing(plan.steps[number].arguments):
             raise UsageError(
                 f"{source}: steps[{number}] needs a secret, which is not kept: {plan.steps[number].sentence}",
-                "give the command itself again, with the secret",
+                "repeat the original command with the secret",
             )
     return ChangeRun(session, plan, origin, left)
 

@@ -20,7 +20,9 @@ if TYPE_CHECKING:
 
 PlanId = Annotated[
     str | None,
-    typer.Argument(metavar="ID", help="As `logctl audit list` shows it, or its beginning; 'last' for the newest."),
+    typer.Argument(
+        metavar="ID", help="Plan id from `logctl audit list`, a prefix of the id, or 'last' for the newest."
+    ),
 ]
 
 
@@ -80,12 +82,13 @@ def list_command(
         list[str] | None, typer.Option("--state", metavar="STATE", help="Only plans in this state. May be repeated.")
     ] = None,
     limit: Annotated[
-        int | None, typer.Option("-n", "--limit", metavar="N", help="Only the newest so many.", min=1)
+        int | None,
+        typer.Option("-n", "--limit", metavar="N", help="List only this number of changes, the newest ones.", min=1),
     ] = None,
 ) -> View:
-    """List what was changed from here, the newest last.
+    """List the changes made from this machine, the newest last.
 
-    Replaces nothing: Apache's tools keep no account of what they change.
+    Replaces nothing: Apache's tools keep no journal of changes.
 
     \b
     Example:
@@ -114,8 +117,9 @@ def show_command(session: None, plan_id: PlanId = None) -> View:
 def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
     """Finish a change that was interrupted or partly done.
 
-    The state of each resource is read first: one in the wanted state counts as done, one in the old state is still to
-    do, and one that was changed otherwise since stops everything. The cluster is that of the change.
+    The state of each resource is read first. Resources in the target state are skipped, and resources in the old state
+    are changed. If a resource is in any other state, the command stops. The command connects to the cluster of the
+    original change.
 
     \b
     Example:
@@ -132,10 +136,10 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
 
 @following
 def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
-    """Take back what a change did, step by step, the last one first.
+    """Undo the steps of a change, in reverse order.
 
-    It is a change of its own, planned against the cluster as it is now, asked about and verified like any other. What
-    cannot be taken back is named.
+    The undo is a new change: it is planned against the current cluster, confirmed and verified. Steps that cannot be
+    undone are listed.
 
     \b
     Example:
@@ -160,8 +164,8 @@ def _history() -> History:
 
     history = read_history(Journal())
     if history.damaged:
-        told = "a line of it" if history.damaged == 1 else f"{history.damaged} lines of it"
-        output.warn(f"{Journal().path}: {told} cannot be read, as a crash leaves it; the others are shown")
+        told = "1 journal line" if history.damaged == 1 else f"{history.damaged} journal lines"
+        output.warn(f"{Journal().path}: {told} cannot be read, possibly after a crash; the other entries are shown")
     return history
 
 
@@ -170,7 +174,7 @@ def _states(given: list[str] | None) -> set[str]:
 
     for state in given or ():
         if state not in STATES:
-            raise UsageError(f"there is no state {state!r}", f"there are {', '.join(STATES)}")
+            raise UsageError(f"unknown plan state {state!r}", f"choose from: {', '.join(STATES)}")
     return set(given or ())
 
 

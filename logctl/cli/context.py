@@ -27,7 +27,9 @@ MaybeName = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `logctl context`."""
-    context = typer.Typer(no_args_is_help=True, help="Name clusters, with their addresses, properties and guards.")
+    context = typer.Typer(
+        no_args_is_help=True, help="Manage contexts: named clusters with addresses, client properties and guards."
+    )
     context.command("list")(list_command)
     context.command("ls", hidden=True)(list_command)
     context.command("show")(show_command)
@@ -42,21 +44,21 @@ def register(app: typer.Typer) -> None:
 
 
 class ShownContext(ListedContext):
-    command_config: Annotated[str | None, "a .properties file that is read first"]
-    properties: Annotated[dict[str, str], "client properties; secrets are not shown, only where they are"]
-    nodes: Annotated[list[str], "the machines of its inventory"]
+    command_config: Annotated[str | None, "file of client properties, read before the context's own properties"]
+    properties: Annotated[dict[str, str], "client properties; for a secret only its source is shown"]
+    nodes: Annotated[list[str], "the machines in the context's inventory"]
 
 
 class TestedContext(TypedDict):
-    name: Annotated[str, "of the context; empty without one"]
+    name: Annotated[str, "name of the context; empty if no context is used"]
     cluster_id: str | None
     expected_cluster_id: str | None
-    brokers: Annotated[int, "how many the cluster lists"]
-    latency_ms: Annotated[float, "of the fastest of three requests"]
+    brokers: Annotated[int, "number of brokers in the cluster"]
+    latency_ms: Annotated[float, "round-trip time of the fastest of three requests"]
     security_protocol: str
     login: Annotated[str | None, "mechanism and user; null without a login"]
     tls_version: str | None
-    certificate_until_ms: Annotated[int | None, "end of the broker's certificate, ms since 1970; null without TLS"]
+    certificate_until_ms: Annotated[int | None, "expiry of the broker's certificate, ms since 1970; null without TLS"]
 
 
 SHOWN: Final = Listing(
@@ -88,7 +90,7 @@ TESTED: Final = Listing(
 
 @telling(LISTED)
 def list_command(_: None) -> View:
-    """List the contexts there are.
+    """List all contexts.
 
     \b
     Example:
@@ -102,7 +104,7 @@ def list_command(_: None) -> View:
 
 @telling(SHOWN)
 def show_command(_: None, name: MaybeName = None) -> View:
-    """Show a context whole, but for its secrets.
+    """Show all fields of a context, with secrets hidden.
 
     \b
     Example:
@@ -129,7 +131,7 @@ def _name_or_current(name: str | None, contexts: Contexts) -> str:
 
 
 def use_command(name: Name) -> None:
-    """Make a context the current one: the cluster that is meant when none is named.
+    """Set the current context, which commands use when no cluster is given.
 
     \b
     Example:
@@ -145,27 +147,43 @@ def use_command(name: Name) -> None:
 def add_command(
     name: Name,
     bootstrap: Annotated[
-        str | None, typer.Option("-b", "--bootstrap-server", metavar="HOST:PORT,...", help="Brokers to begin with.")
+        str | None,
+        typer.Option("-b", "--bootstrap-server", metavar="HOST:PORT,...", help="Bootstrap brokers of the cluster."),
     ] = None,
     properties: Annotated[
         list[str] | None,
-        typer.Option("-X", metavar="NAME=VALUE", help="A client property. Secrets: env:, file:, keyring: or prompt:."),
+        typer.Option(
+            "-X", metavar="NAME=VALUE", help="A client property. Give secrets as env:, file:, keyring: or prompt:."
+        ),
     ] = None,
     command_config: Annotated[
         str | None,
-        typer.Option("--command-config", metavar="FILE", help="Client properties in a file, read each time."),
+        typer.Option(
+            "--command-config", metavar="FILE", help="File of client properties, read whenever the context is used."
+        ),
     ] = None,
     cluster_id: Annotated[
-        str | None, typer.Option("--cluster-id", metavar="ID", help="Refuse to change any other cluster.")
+        str | None,
+        typer.Option(
+            "--cluster-id", metavar="ID", help="Expected cluster id; changes to any other cluster are refused."
+        ),
     ] = None,
-    colour: Annotated[str | None, typer.Option("--colour", "--color", metavar="COLOUR", help="Of its name.")] = None,
+    colour: Annotated[
+        str | None,
+        typer.Option("--colour", "--color", metavar="COLOUR", help="Colour in which the context's name is shown."),
+    ] = None,
     guard: Annotated[
-        str, typer.Option("--guard", metavar="none|confirm|type-name|read-only", help="What a change asks for.")
+        str,
+        typer.Option(
+            "--guard",
+            metavar="none|confirm|type-name|read-only",
+            help="Confirmation that changes in this context require.",
+        ),
     ] = "none",
-    use: Annotated[bool, typer.Option("--use", help="Make it the current context.")] = False,
-    replace: Annotated[bool, typer.Option("--replace", help="Accept that there is one of that name.")] = False,
+    use: Annotated[bool, typer.Option("--use", help="Make the new context the current context.")] = False,
+    replace: Annotated[bool, typer.Option("--replace", help="Overwrite an existing context of the same name.")] = False,
 ) -> None:
-    """Name a cluster. Nothing is sent to it: `logctl context test` does that.
+    """Add a context for a cluster, without connecting. Check the connection with `logctl context test`.
 
     \b
     Example:
@@ -177,7 +195,7 @@ def add_command(
     context = made(name, bootstrap, properties or (), command_config, cluster_id, colour, guard)
     with changing() as held:
         if name in held[0].contexts and not replace:
-            raise UsageError(f"there is a context {name} already", "add --replace to put this one in its place")
+            raise UsageError(f"context {name} already exists", "add --replace to overwrite the context")
         before = held[0].contexts.get(name)
         if before is not None:  # the inventory is kept: no flag here describes it
             context = context._replace(node_defaults=before.node_defaults, nodes=before.nodes)
@@ -210,7 +228,10 @@ def try_command(
     _: None,
     name: MaybeName = None,
     remember: Annotated[
-        bool, typer.Option("--remember", help="Note the cluster's id: no other cluster is changed from then on.")
+        bool,
+        typer.Option(
+            "--remember", help="Store the cluster id in the context, so that changes to other clusters are refused."
+        ),
     ] = False,
     timeout: Timeout = DEFAULT_TIMEOUT,
 ) -> View:
@@ -230,7 +251,7 @@ def try_command(
         if session.expected_cluster_id not in (None, item["cluster_id"]):
             raise OperationFailed(
                 f"context {found} expects cluster {session.expected_cluster_id}, and {item['cluster_id']} answered",
-                "is the address still right? `logctl context add --replace` makes the context anew",
+                "check the address, or redefine the context with `logctl context add --replace`",
             )
     if remember:
         _remember(found, item["cluster_id"])
@@ -271,7 +292,7 @@ def _remember(name: str, cluster_id: str | None) -> None:
     from logctl.admin.contexts.contexts import changing
 
     if cluster_id is None:
-        raise OperationFailed("the cluster does not report its id", "it is older than Apache Kafka 0.10.1")
+        raise OperationFailed("the cluster does not report its id", "cluster ids require Apache Kafka 0.10.1 or newer")
     with changing() as held:
         held.append(held[0].with_context(held[0].named(name)._replace(cluster_id=cluster_id)))
     output.note(f"context {name} is for cluster {cluster_id} from now on")

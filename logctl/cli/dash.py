@@ -14,23 +14,29 @@ from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
 from logctl.errors import UsageError
 
-Context = Annotated[str | None, typer.Option("-C", "--context", metavar="NAME", help="The cluster's context.")]
+Context = Annotated[
+    str | None, typer.Option("-C", "--context", metavar="NAME", help="Context to use; see `logctl context list`.")
+]
 Bootstrap = Annotated[
-    str | None, typer.Option("-b", "--bootstrap-server", metavar="HOST:PORT,...", help="Where the cluster is.")
+    str | None,
+    typer.Option("-b", "--bootstrap-server", metavar="HOST:PORT,...", help="Bootstrap brokers of the cluster."),
 ]
 CommandConfig = Annotated[
-    str | None, typer.Option("--command-config", metavar="FILE", help="Properties of Apache's clients.")
+    str | None, typer.Option("--command-config", metavar="FILE", help="File of Kafka client properties.")
 ]
 Masks = Annotated[
     list[str] | None,
     typer.Option("--mask", metavar="RULE", help="Hide a part of records: key, header:NAME, 'value:$.card'."),
 ]
 Registry = Annotated[
-    str | None, typer.Option("--schema-registry", metavar="URL", help="For records in Avro and Protobuf.")
+    str | None,
+    typer.Option("--schema-registry", metavar="URL", help="Schema registry for decoding Avro and Protobuf records."),
 ]
 Schema = Annotated[
     str | None,
-    typer.Option("--schema", metavar="FILE[:MESSAGE]", help="The same from a file: Avro, or compiled by protoc."),
+    typer.Option(
+        "--schema", metavar="FILE[:MESSAGE]", help="Avro schema or Protobuf descriptor set for decoding records."
+    ),
 ]
 
 
@@ -44,30 +50,33 @@ def dash_command(
     bootstrap: Bootstrap = None,
     command_config: CommandConfig = None,
     view: Annotated[
-        str, typer.Argument(metavar="[VIEW]", help="The first view, such as topics or groups.")
+        str, typer.Argument(metavar="[VIEW]", help="The view to open, such as topics or groups.")
     ] = "overview",
-    about: Annotated[str, typer.Argument(metavar="[NAME]", help="What that view is about, such as a topic.")] = "",
+    about: Annotated[
+        str, typer.Argument(metavar="[NAME]", help="The resource to show in the view, such as a topic name.")
+    ] = "",
     read_only: Annotated[bool, typer.Option("--read-only", help="Refuse every change.")] = False,
     record: Annotated[
-        Path | None, typer.Option("--record", metavar="FILE", help="Keep all that is read in a new file.")
+        Path | None,
+        typer.Option("--record", metavar="FILE", help="Record the dashboard's data in a new file, for --replay."),
     ] = None,
     replay: Annotated[
         Path | None, typer.Option("--replay", metavar="FILE", help="Show a recording instead of a cluster.")
     ] = None,
     demo: Annotated[
         bool,
-        typer.Option("--demo", help="Show three nodes of its own with topics and groups; they are gone afterwards."),
+        typer.Option("--demo", help="Start and show a temporary three-node cluster with sample topics and groups."),
     ] = False,
     masks: Masks = None,
     registry: Registry = None,
     schema: Schema = None,
 ) -> None:
-    """Show the cluster on the whole terminal, and change it there.
+    """Monitor and manage the cluster in a full-screen terminal dashboard.
 
     Keys are listed with '?'; ':' goes to a view or runs an action, '/' filters.
 
-    What --mask names is replaced by *** before a record is searched, shown, copied or exported; where it cannot be
-    looked for, the whole key or value is. A context keeps such rules, and the address of a schema registry, as
+    Fields selected by --mask are replaced by *** before a record is searched, shown, copied or exported; a key or value
+    that cannot be parsed is masked entirely. A context keeps such rules, and the address of a schema registry, as
     properties: logctl.mask, schema.registry.url.
 
     \b
@@ -78,10 +87,12 @@ def dash_command(
     """
     _check_terminal()
     if (replay or demo) and (context or bootstrap or command_config):
-        raise UsageError("--replay and --demo show no cluster of yours", "leave out -C, -b and --command-config")
+        raise UsageError(
+            "--replay and --demo do not connect to an existing cluster", "leave out -C, -b and --command-config"
+        )
     if replay is not None:
         if demo or record:
-            raise UsageError("--replay shows a recording and no cluster", "leave out --demo and --record")
+            raise UsageError("--replay cannot be combined with --demo or --record", "leave out --demo and --record")
         from logctl.tui.run import replay as play
 
         play(replay, view, about)
@@ -128,7 +139,7 @@ def _check_terminal() -> None:
     """Raises UsageError where nothing can be drawn."""
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
         raise UsageError(
-            "the dashboard needs a terminal", "`logctl cluster health` and `logctl group lag` print to a pipe"
+            "the dashboard needs a terminal", "in scripts and pipes, use `logctl cluster health` or `logctl group lag`"
         )
     if not sys.stderr.isatty():
         raise UsageError("the dashboard draws on standard error, which is not the terminal", "leave out 2>FILE")

@@ -32,12 +32,17 @@ def observe_command(
     context: Context = None,
     bootstrap: Bootstrap = None,
     command_config: CommandConfig = None,
-    record: Annotated[Path | None, typer.Option("--record", metavar="FILE", help="The new file.")] = None,
+    record: Annotated[
+        Path | None, typer.Option("--record", metavar="FILE", help="File to record to; must not exist yet.")
+    ] = None,
     every: Annotated[
-        str, typer.Option("--every", metavar="DURATION", help="How often to read. Some things are read less often.")
+        str,
+        typer.Option(
+            "--every", metavar="DURATION", help="Interval between reads of the cluster. Some data is read less often."
+        ),
     ] = "5s",
     length: Annotated[
-        str | None, typer.Option("--for", metavar="DURATION", help="How long. Without it: until Ctrl-C.")
+        str | None, typer.Option("--for", metavar="DURATION", help="How long to record. Default: until Ctrl-C.")
     ] = None,
 ) -> int:
     """Record what the dashboard would show, without a screen.
@@ -50,7 +55,7 @@ def observe_command(
       logctl observe --record monday.rec --for 1h
     """
     if record is None:
-        raise UsageError("say where to: --record FILE")
+        raise UsageError("no output file was given: add --record FILE")
     every_s = parse_duration_s(every)
     length_s = None if length is None else parse_duration_s(length)
     from logctl.admin.contexts.target import ClusterTarget, approach

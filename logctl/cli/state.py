@@ -37,10 +37,14 @@ def export_command(
     kind: Annotated[
         list[str] | None,
         typer.Option(
-            "--kind", metavar="KIND", help="topics, acls, quotas or users; all that the cluster keeps by default."
+            "--kind",
+            metavar="KIND",
+            help="Resources to export: topics, acls, quotas or users. Default: all that the cluster supports.",
         ),
     ] = None,
-    owner: Annotated[str, typer.Option("--owner", metavar="NAME", help="The owner that the file names.")] = "exported",
+    owner: Annotated[
+        str, typer.Option("--owner", metavar="NAME", help="Owner name to write into the state file.")
+    ] = "exported",
     topic: Annotated[
         list[str] | None, typer.Option("--topic", metavar="PATTERN", help="Only these topics. May be repeated.")
     ] = None,
@@ -53,9 +57,9 @@ def export_command(
     user: Annotated[list[str] | None, typer.Option("--user", metavar="PATTERN", help="Only these users.")] = None,
     form: DocumentForm = Format.YAML,
 ) -> None:
-    """Write what is there as a state file, in a fixed order, without the cluster's own topics.
+    """Export the cluster's resources as a state file, in a fixed order, without internal topics.
 
-    The patterns become the scope of the file; `state plan` of it finds nothing to do.
+    The patterns become the scope of the file; `state plan` finds no changes for a fresh export.
 
     \b
     Example:
@@ -78,10 +82,10 @@ def plan_command(
     declared: Arguments,
     form: Output = Format.TABLE,
     exit_code: Annotated[
-        bool, typer.Option("--exit-code", help="Exit with 3 when there is something to do.")
+        bool, typer.Option("--exit-code", help="Exit with code 3 when the plan has changes.")
     ] = False,
 ) -> int:
-    """Show what `state apply` of the files would do, and undeclared things in their scopes. Nothing is changed.
+    """Show what `state apply` of the files would do, and undeclared resources in their scopes. Nothing is changed.
 
     With -o json the output is a plan that `state apply --plan FILE` carries out, unless the cluster has changed.
 
@@ -104,10 +108,10 @@ def _scope(kinds: list[str] | None, *patterns: list[str] | None) -> tuple[OwnerS
     chosen = list(kinds or [kind for kind in KINDS if given[kind]])
     for kind in chosen:
         if kind not in KINDS:
-            raise UsageError(f"--kind {kind}: it is one of {', '.join(KINDS)}")
+            raise UsageError(f"--kind {kind}: expected one of {', '.join(KINDS)}")
     for kind in KINDS:
         if given[kind] and kind not in chosen:
-            raise UsageError(f"a pattern is given for {kind}, and --kind leaves them out")
+            raise UsageError(f"a pattern is given for {kind}, and --kind does not include {kind}")
     scopes: dict[str, Any] = {kind: tuple(given[kind] or ("*",)) for kind in chosen or KINDS}
     if "acls" in scopes:
         scopes["acls"] = tuple(RulePattern(principal) for principal in scopes["acls"])

@@ -87,7 +87,7 @@ class BatchReader(Consumer):
                 cursor.offset = max(cursor.offset, _behind(batch, cursor.stop))
         except WireError as error:
             if not kept:
-                raise OperationFailed(f"no batch can be made out in what the leader sent: {error}") from error
+                raise OperationFailed(f"the leader's response has no readable record batch: {error}") from error
         if kept and cursor.offset == before:
             cursor.offset += 1
         return kept

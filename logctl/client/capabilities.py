@@ -35,8 +35,8 @@ _ROWS: Final = """
 Produce                      | 0.8    | write records
 Fetch                        | 0.8    | read records
 ListOffsets                  | 0.8    | find offsets by time, and where a log begins and ends
-Metadata                     | 0.8    | learn brokers, topics and leaders
-OffsetCommit                 | 0.8.1  | move a group's offsets
+Metadata                     | 0.8    | list brokers, topics and leaders
+OffsetCommit                 | 0.8.1  | commit a group's offsets
 OffsetFetch                  | 0.8.1  | read a group's offsets
 FindCoordinator              | 0.8.2  | find the coordinator of a group or a transaction
 JoinGroup                    | 0.9    | take part in a classic group
@@ -45,18 +45,18 @@ LeaveGroup                   | 0.9    | leave a classic group
 SyncGroup                    | 0.9    | assign the partitions of a classic group
 DescribeGroups               | 0.9    | show the members of classic groups
 ListGroups                   | 0.9    | list groups
-SaslHandshake                | 0.10.0 | agree on a way to authenticate
-ApiVersions                  | 0.10.0 | learn what a broker offers
+SaslHandshake                | 0.10.0 | negotiate a SASL mechanism
+ApiVersions                  | 0.10.0 | list a broker's API versions
 CreateTopics                 | 0.10.1 | create topics
 DeleteTopics                 | 0.10.1 | delete topics
 DeleteRecords                | 0.11   | delete records before an offset
 InitProducerId               | 3.0    | write idempotently or in transactions
-OffsetForLeaderEpoch         | 0.11   | find where the history of two leaders parts
-AddPartitionsToTxn           | 3.0    | take a partition into a transaction
-AddOffsetsToTxn              | 3.0    | take a group's offsets into a transaction
+OffsetForLeaderEpoch         | 0.11   | find the end offset of a leader epoch
+AddPartitionsToTxn           | 3.0    | add a partition to a transaction
+AddOffsetsToTxn              | 3.0    | add a group's offsets to a transaction
 EndTxn                       | 3.0    | commit or abort a transaction
 WriteTxnMarkers              | 0.11   | end a transaction that hangs
-TxnOffsetCommit              | 3.0    | move a group's offsets in a transaction
+TxnOffsetCommit              | 3.0    | commit a group's offsets in a transaction
 DescribeAcls                 | 3.2    | list permissions
 CreateAcls                   | 3.2    | grant permissions
 DeleteAcls                   | 3.2    | revoke permissions
@@ -74,7 +74,7 @@ DeleteGroups                 | 1.1    | delete groups
 ElectLeaders                 | 3.0    | elect leaders of partitions
 IncrementalAlterConfigs      | 2.3    | change single settings
 AlterPartitionReassignments  | 3.0    | move replicas between brokers
-ListPartitionReassignments   | 3.0    | list moves of replicas under way
+ListPartitionReassignments   | 3.0    | list reassignments in progress
 OffsetDelete                 | 2.4    | delete a group's offsets of a topic
 DescribeClientQuotas         | 3.0    | list quotas
 AlterClientQuotas            | 2.6    | change quotas
@@ -82,7 +82,7 @@ DescribeUserScramCredentials | 3.5    | list users that have a password (SCRAM)
 AlterUserScramCredentials    | 3.5    | create users and change their passwords (SCRAM)
 Vote                         | 2.8    | elect the leader of the metadata quorum
 BeginQuorumEpoch             | 2.8    | announce the leader of the metadata quorum to the voters
-EndQuorumEpoch               | 2.8    | give up the lead of the metadata quorum
+EndQuorumEpoch               | 2.8    | resign as leader of the metadata quorum
 DescribeQuorum               | 2.8    | show leader, voters and observers of the metadata log
 AlterPartition               | 2.7    | report in-sync replicas to the controller
 UpdateFeatures               | 3.3    | raise or lower the feature levels of the cluster
@@ -95,14 +95,14 @@ BrokerHeartbeat              | 2.8    | stay in the cluster as a broker
 UnregisterBroker             | 3.3    | remove a broker that is gone from the cluster
 DescribeTransactions         | 3.0    | show transactions
 ListTransactions             | 3.0    | list transactions
-AllocateProducerIds          | 3.0    | hand out identities of producers to brokers
+AllocateProducerIds          | 3.0    | allocate producer ids to brokers
 ConsumerGroupHeartbeat       | 4.0    | take part in a consumer group of the newer protocol
 ConsumerGroupDescribe        | 4.0    | show the members of consumer groups
 ControllerRegistration       | 3.7    | join the cluster as a controller
 GetTelemetrySubscriptions    | 3.7    | learn which client metrics are wanted
 PushTelemetry                | 3.7    | send client metrics to brokers
 AssignReplicasToDirs         | 3.7    | report the directory of a replica to the controller
-ListConfigResources          | 3.7    | list what has settings: client metrics, all since 4.1
+ListConfigResources          | 3.7    | list config resources: client metrics, all since 4.1
 DescribeTopicPartitions      | 3.8    | show partitions page by page, with eligible leaders
 ShareGroupHeartbeat          | 4.1    | take part in a share group
 ShareGroupDescribe           | 4.1    | show the members of share groups
@@ -111,16 +111,16 @@ ShareAcknowledge             | 4.1    | acknowledge records in a share group
 AddRaftVoter                 | 3.9    | add a voter to the metadata quorum
 RemoveRaftVoter              | 3.9    | take a voter out of the metadata quorum
 UpdateRaftVoter              | 3.9    | report a voter's endpoints and versions to the quorum
-InitializeShareGroupState    | 4.1    | begin the state of a share group
+InitializeShareGroupState    | 4.1    | initialise the state of a share group
 ReadShareGroupState          | 4.1    | read the state of a share group
 WriteShareGroupState         | 4.1    | write the state of a share group
 DeleteShareGroupState        | 4.1    | delete the state of a share group
-ReadShareGroupStateSummary   | 4.1    | read where a share group is
+ReadShareGroupStateSummary   | 4.1    | read a summary of a share group's state
 StreamsGroupHeartbeat        | 4.2    | take part in a streams group
 StreamsGroupDescribe         | 4.2    | show the members of streams groups
-DescribeShareGroupOffsets    | 4.1    | show where share groups begin
-AlterShareGroupOffsets       | 4.1    | move where share groups begin
-DeleteShareGroupOffsets      | 4.1    | delete where share groups begin
+DescribeShareGroupOffsets    | 4.1    | show the start offsets of share groups
+AlterShareGroupOffsets       | 4.1    | move the start offsets of share groups
+DeleteShareGroupOffsets      | 4.1    | delete the start offsets of share groups
 StreamsGroupTopologyDescriptionUpdate | 4.4 | describe the topology of a streams group
 UnregisterController         | 4.4    | remove a controller that is gone from the cluster
 """
@@ -209,7 +209,7 @@ def lacking(api: str) -> NotOffered:
     since = CAPABILITIES[api].since
     return NotOffered(
         f"this cluster does not offer {api} (key {key}); Apache Kafka does since {since}",
-        "`logctl cluster capabilities` shows what it offers",
+        "run `logctl cluster capabilities` to list the supported APIs",
     )
 
 
@@ -226,7 +226,9 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
     if lowest > ours.highest or highest < BY_NAME[api].request.versions.lowest:
         raise NotOffered(
             f"this cluster offers {api} (key {key}) in versions {lowest} to {highest}, and logctl supports {ours}",
-            "a newer logctl may know them" if lowest > ours.highest else "the cluster is too old for it",
+            "upgrade logctl: a newer release may support these versions"
+            if lowest > ours.highest
+            else "the cluster is too old for this request",
         )
 
 
@@ -291,7 +293,7 @@ def ask_each(cluster: Cluster, deadline: Deadline) -> Gathered:
     patience = deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
     gathered = cluster.scatter(dict.fromkeys(cluster.brokers, request), patience)
     refused = {
-        node: refusal(f"what broker {node} offers", answer.error_code)
+        node: refusal(f"API versions of broker {node}", answer.error_code)
         for node, answer in gathered.answers.items()
         if answer.error_code
     }

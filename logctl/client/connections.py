@@ -179,7 +179,7 @@ class Client:
             assert call.link is not None
             call.link.give_up(deadline.limit)
         if call.sent and isinstance(call.error, Unreachable):
-            raise Lost(f"{call.error.message} after {call.name} was sent to it", call.error.hint)
+            raise Lost(f"{call.error.message} after {call.name} was sent", call.error.hint)
         return call.result()
 
     def entrance(self, deadline: Deadline, addresses: Sequence[Address] = ()) -> Address:
@@ -302,7 +302,7 @@ def parse_addresses(text: str) -> list[Address]:
     may stand in front, as in `advertised.listeners`: 'SASL_SSL://host:port'. Raises UsageError."""
     found = [_parse_address(part.strip()) for part in text.split(",") if part.strip()]
     if not found:
-        raise UsageError("the bootstrap address is empty", "give it as -b HOST:PORT")
+        raise UsageError("the bootstrap address is empty", "give the address as -b HOST:PORT")
     return list(dict.fromkeys(found))
 
 

@@ -335,8 +335,10 @@ class Consumer:
             if self.is_member or not places:
                 continue
             if self._options.stop is not None:
-                raise OperationFailed(f"topic {topic} was deleted and created again while it was read", "read it again")
-            self.note(f"topic {topic} was deleted and created again: reading goes on at its beginning")
+                raise OperationFailed(
+                    f"topic {topic} was deleted and created again while it was read", "read the topic again"
+                )
+            self.note(f"topic {topic} was deleted and created again: reading continues at its beginning")
             self.drop(places)
             self.waits_for_partitions = True
             self._find_new_partitions()
@@ -349,7 +351,7 @@ class Consumer:
         if without:
             self._stale = True
         if new := without - self._leaderless:
-            self._notices.append(Notice(f"{leaderless(new).message}: reading goes on there when one is elected"))
+            self._notices.append(Notice(f"{leaderless(new).message}: reading continues when a leader is elected"))
         self._leaderless = without
         for node, places in grouped.items():
             if node not in self._flying:
@@ -388,7 +390,7 @@ class Consumer:
             self._worsen(error)
             return []
         if response.error_code:
-            self._worsen(refusal("the broker refused to be read from", response.error_code))
+            self._worsen(refusal("the broker refused the fetch request", response.error_code))
             return []
         names = {topic_id: name for name, topic_id in self._cluster.topic_ids.items()}
         portions: list[_Portion] = []
@@ -410,8 +412,8 @@ class Consumer:
         if self._withheld == _WITHHELD_AT_MOST:
             self._notices.append(
                 Notice(
-                    f"a quota has kept back the last {_WITHHELD_AT_MOST} answers of broker {node}: its batches may be "
-                    "larger than consumer_byte_rate lets through at once"
+                    f"a quota has withheld the last {_WITHHELD_AT_MOST} fetch responses of broker {node}: its "
+                    "batches may be larger than consumer_byte_rate allows at once"
                 )
             )
 
@@ -525,15 +527,18 @@ def _where(place: Place) -> str:
 
 
 def _gone(place: Place, first: int, begins: int) -> Notice:
-    return Notice(f"{_where(place)} begins at {begins}: offsets {first} to {begins - 1} are no longer there")
+    return Notice(f"{_where(place)} begins at {begins}: offsets {first} to {begins - 1} have been deleted")
 
 
 def _beyond(offset: int, held: dict[Place, Range]) -> OperationFailed:
     ends = ", ".join(f"{_where(place)} at {found.end}" for place, found in list(held.items())[:5])
-    return OperationFailed(f"offset {offset} is beyond the end: {ends}", "use --from end to wait there with --follow")
+    return OperationFailed(
+        f"offset {offset} is beyond the end: {ends}", "use --from end with --follow to wait for new records"
+    )
 
 
 def _unreadable(place: Place, offset: int, error: WireError) -> UnreadableBatch:
     return UnreadableBatch(
-        f"{_where(place)}, offset {offset}: the batch cannot be read: {error}", "skip it with --from and a later offset"
+        f"{_where(place)}, offset {offset}: the batch cannot be read: {error}",
+        "skip the batch with --from and a later offset",
     )

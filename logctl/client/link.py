@@ -319,7 +319,7 @@ class Link:
         try:
             self._channel = self._access.channel(self._socket, self.address.host, self._refused_keys)
         except ValueError as error:
-            self._close(Unreachable(f"{self.address}: TLS cannot name this host ({error})"))
+            self._close(Unreachable(f"{self.address}: the host name is not valid for TLS ({error})"))
             return
         except (LogctlError, OSError) as error:
             self._close(error if isinstance(error, LogctlError) else self._explain_error(error))
@@ -528,7 +528,7 @@ class Link:
         if self.state is State.NEGOTIATING:
             return Unreachable(
                 f"{self.address}: closed the connection without answering",
-                "the listener may ask for a certificate of this side (ssl.keystore.location)"
+                "the listener may require a client certificate (ssl.keystore.location)"
                 if self.secured
                 else "the port may expect TLS (security.protocol=SSL), or another protocol than Kafka's",
             )

@@ -91,7 +91,7 @@ def _record(message: memoryview) -> Record:
     except struct.error:
         raise _corrupt("is cut short") from None
     if position != len(message):
-        raise _corrupt("has another size than its key and value")
+        raise _corrupt("has a size that does not match its key and value")
     return Record(offset, timestamp, key, value, ())
 
 

@@ -108,7 +108,9 @@ def _round(
     keep = {FIRST: found.first, STABLE: found.stable, END: found.end}
     for (node, what), answer in _answers(cluster, requests, deadline.at_most(deadline.left_s / 2)):
         if isinstance(answer, LogctlError):
-            found.failures[f"broker {node}"] = type(answer)(f"ends on broker {node}: {answer.message}", answer.hint)
+            found.failures[f"broker {node}"] = type(answer)(
+                f"end offsets on broker {node}: {answer.message}", answer.hint
+            )
         else:
             _take(answer, keep[what], again, found.failures)
     return again
@@ -165,7 +167,7 @@ def _take(
             continue
         for entry in topic.partitions:
             if entry.error_code not in (errors.NONE, errors.UNKNOWN_TOPIC_OR_PARTITION):
-                error = refusal(f"end of partition {entry.partition_index} of {topic.name}", entry.error_code)
+                error = refusal(f"end offset of partition {entry.partition_index} of {topic.name}", entry.error_code)
                 if errors.describe(entry.error_code).retriable:
                     again[topic.name, entry.partition_index] = error
                 else:

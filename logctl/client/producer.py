@@ -416,7 +416,7 @@ class Producer:
             lane.sealed.appendleft(batch)
         else:
             self.tally.unknown += len(batch.records)
-            self._halt(DeadlineExceeded(f"{error.message}; sending it again could double it", "use --acks all"))
+            self._halt(DeadlineExceeded(f"{error.message}; a retry could duplicate records", "use --acks all"))
 
     def _settle(self, flight: _Flight) -> None:
         answers = {
@@ -506,7 +506,7 @@ class Producer:
         for flight in self._flights:
             if flight.loads[0][1].deadline.expired:
                 link = flight.call.link
-                self._halt(DeadlineExceeded(link.explain_silence() if link else "no answer came in time"))
+                self._halt(DeadlineExceeded(link.explain_silence() if link else "the broker did not answer in time"))
                 return
         for lane in self._lanes:
             if lane.sealed and not lane.flying and lane.sealed[0].deadline.expired:
@@ -519,7 +519,11 @@ class Producer:
 
     def _too_late(self, lane: _Lane) -> LogctlError:
         leader = self._cluster.leaders[self.topic, lane.number].node_id
-        why = "it has no leader" if leader < 0 else f"its leader, broker {leader}, did not take them ({self._trouble})"
+        why = (
+            "the partition has no leader"
+            if leader < 0
+            else f"its leader, broker {leader}, did not accept the records ({self._trouble})"
+        )
         kind = Unreachable if isinstance(self._trouble, Unreachable) else OperationFailed
         return kind(
             f"{self._where(lane)}: records could not be written within {self._options.timeout_s:g} s; {why}",

@@ -104,7 +104,7 @@ class Metadata(NamedTuple):
 
 
 def _refuse_to_ask(purpose: str) -> str:
-    raise UsageError(f"{purpose}: it cannot be asked for here")
+    raise UsageError(f"{purpose}: cannot prompt for the secret here")
 
 
 def _only_reads(request: Message) -> bool:
@@ -162,7 +162,7 @@ class Cluster:
     def _recover(self, request: Message, failure: Unreachable, deadline: Deadline) -> None:
         """After a lost broker: find another way in, unless the request must not be repeated. Raises then."""
         if isinstance(failure, Lost) and not _only_reads(request):
-            raise DeadlineExceeded(f"{failure.message}; whether it was carried out is unknown") from failure
+            raise DeadlineExceeded(f"{failure.message}; whether the request was carried out is unknown") from failure
         if self._entrance is None or deadline.expired:
             raise failure
         self._entrance = None
@@ -248,7 +248,7 @@ class Cluster:
         except NotOffered:
             raise OperationFailed(
                 f"{entrance} is not a broker: it does not offer Metadata",
-                "it may be a controller's listener; name a broker's",
+                "the address may be a controller listener; give the address of a broker",
             ) from None
         except Unreachable:
             self._entrance = None

@@ -49,7 +49,11 @@ def test_a_missing_api_is_reported_with_the_release_that_has_it() -> None:
 
 
 @pytest.mark.parametrize(
-    ("offered", "hint"), [((9, 11), "a newer logctl may know them"), ((0, 0), "the cluster is too old for it")]
+    ("offered", "hint"),
+    [
+        ((9, 11), "upgrade logctl: a newer release may support these versions"),
+        ((0, 0), "the cluster is too old for this request"),
+    ],
 )
 def test_incompatible_versions_are_reported(offered: tuple[int, int], hint: str) -> None:
     with ScriptedCluster() as scripted, Client(parse_addresses(scripted.bootstrap)) as client:

@@ -108,7 +108,7 @@ def test_a_deleted_offset_is_reported_and_reading_begins_at_the_first(logs: Scri
     logs.partitions[0].add(b"f")
     records, notices = read(logs, partitions=(0,), start=Position(PositionKind.OFFSET, 2))
     assert records == [(0, 5, b"f")]
-    assert notices == ["partition 0 of t begins at 5: offsets 2 to 4 are no longer there"]
+    assert notices == ["partition 0 of t begins at 5: offsets 2 to 4 have been deleted"]
 
 
 def test_an_offset_behind_the_end_is_refused_with_where_the_end_is(logs: ScriptedLogs) -> None:
@@ -235,7 +235,7 @@ def test_records_that_retention_deletes_during_reading_are_reported(logs: Script
         held.batches.clear()
         held.first = held.end = 9
         held.add(b"j")
-        assert next(events) == Notice("partition 0 of t begins at 9: offsets 1 to 8 are no longer there")
+        assert next(events) == Notice("partition 0 of t begins at 9: offsets 1 to 8 have been deleted")
         assert next(events).records[0].value == b"j"
 
 
@@ -274,4 +274,4 @@ def test_a_partition_that_loses_its_leader_while_it_is_read_is_named(logs: Scrip
     lost = pytest.raises(OperationFailed, match="partition 1 of t has no leader")
     with consuming(logs, timeout_s=0.5) as events, lost:
         notices.extend(events)
-    assert notices == [Notice("partition 1 of t has no leader: reading goes on there when one is elected")]
+    assert notices == [Notice("partition 1 of t has no leader: reading continues when a leader is elected")]

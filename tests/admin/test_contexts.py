@@ -79,17 +79,21 @@ def test_no_contexts_are_no_failure(text: str) -> None:
     [
         ("contexts:\n  a:\n    guards: none\n", "line 3: context a has no field guards", "did you mean guard?"),
         ("context:\n  a: {}\n", "line 1: the file has no field context", "did you mean contexts?"),
-        ("contexts:\n  a:\n    guard: readonly\n", "line 3: a.guard is one of none, confirm, type-name, read-only", ""),
-        ("contexts:\n  a:\n    colour: mauve\n", "line 3: a.colour is one of red", ""),
+        (
+            "contexts:\n  a:\n    guard: readonly\n",
+            "line 3: a.guard must be one of none, confirm, type-name, read-only",
+            "",
+        ),
+        ("contexts:\n  a:\n    colour: mauve\n", "line 3: a.colour must be one of red", ""),
         ("contexts:\n  a: {}\n  a: {}\n", "line 3: contexts: a is given twice", ""),
         ("contexts:\n  a:\n    guard: none\n    guard: confirm\n", "line 4: context a: guard is given twice", ""),
         ("contexts:\n  a:\n    properties:\n      x: 1\n      x: 2\n", "line 5: a.properties: x is given twice", ""),
-        ("contexts:\n  a: 5\n", "line 2: context a must hold fields", ""),
-        ("contexts:\n  a:\n    cluster_id: [1]\n", "line 3: a.cluster_id must be one value", ""),
+        ("contexts:\n  a: 5\n", "line 2: context a must be a mapping of fields", ""),
+        ("contexts:\n  a:\n    cluster_id: [1]\n", "line 3: a.cluster_id must be a single value", ""),
         ("contexts:\n  a: {}\ncurrent: b\n", "line 3: current: there is no context b", ""),
         ("contexts:\n  a: [\n", "this is not YAML", ""),
         ("contexts:\n  a: \x07\n", "this is not YAML", ""),
-        ("- a\n", "line 1: the file must hold fields", ""),
+        ("- a\n", "line 1: the file must be a mapping of fields", ""),
         ("contexts:\n  'a b': {}\n", "cannot be the name of a context", ""),
     ],
 )
@@ -114,7 +118,7 @@ SECRET = "contexts:\n  a:\n    properties: {sasl.password: canary-6}\n"
 @pytest.mark.parametrize("mode", [0o640, 0o604, 0o644])
 def test_a_secret_that_others_may_read_is_refused_with_what_to_run(mode: int) -> None:
     error = refused(SECRET, mode)
-    assert "holds a secret, and others than you may read it" in error.message
+    assert "holds a secret, and other users can read the file" in error.message
     assert error.hint == f"run: chmod 600 {path()}"
     assert "canary" not in error.message
     written(SECRET, 0o600)
@@ -124,7 +128,7 @@ def test_a_secret_that_others_may_read_is_refused_with_what_to_run(mode: int) ->
 def test_without_a_secret_others_may_read_it_but_never_write_it() -> None:
     written(WHOLE, 0o644)
     assert load().current == "prod"
-    assert "others than you may write" in refused(WHOLE, 0o664).message
+    assert "other users can write" in refused(WHOLE, 0o664).message
 
 
 # -- writing -----------------------------------------------------------------------------------------------------------

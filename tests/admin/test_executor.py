@@ -145,7 +145,7 @@ def test_when_the_time_is_up_no_further_step_is_begun(cluster: Cluster, tmp_path
     fake_resources.faults["a"] = slow
     journal = Journal(tmp_path)
     plan = fake_resources.painting("a", "b")
-    with pytest.raises(DeadlineExceeded, match="the 20 s for the change are over: 1 of 2 were not done"):
+    with pytest.raises(DeadlineExceeded, match="the change timed out after 20 s: 1 of 2 were not done"):
         list(execute(plan, cluster, deadline, journal.begin(plan, Invocation())))
     assert (fake_resources.painted["b"], state(journal)) == (WHITE, "unknown")
 
@@ -153,7 +153,7 @@ def test_when_the_time_is_up_no_further_step_is_begun(cluster: Cluster, tmp_path
 def test_a_lost_answer_is_decided_by_looking(cluster: Cluster, tmp_path: Path) -> None:
     def lost() -> None:
         fake_resources.painted["a"] = RED
-        raise DeadlineExceeded("whether it was carried out is unknown")
+        raise DeadlineExceeded("whether the request was carried out is unknown")
 
     fake_resources.faults["a"] = lost
     journal = Journal(tmp_path)
@@ -167,14 +167,14 @@ def test_a_changed_cluster_stops_a_plan_before_it_is_journalled(cluster: Cluster
     journal = Journal(tmp_path)
     _, error = run_plan(fake_resources.painting("a", "b"), cluster, journal)
     assert isinstance(error, StalePlan)
-    assert error.message == ("toy b is no longer as it was when this was planned: colour was white and is blue")
+    assert error.message == ("toy b has changed since the plan was made: colour was white and is blue")
     assert not journal.path.exists()
 
 
 def test_what_is_left_must_still_be_what_was_shown(cluster: Cluster, tmp_path: Path) -> None:
     plan = fake_resources.painting("a", "b")
     fake_resources.painted["a"] = RED
-    with pytest.raises(StalePlan, match="changed since this was shown"):
+    with pytest.raises(StalePlan, match="changed since the preview"):
         execute(plan, cluster, Deadline(20), left=Remaining((0, 1)))
 
 

@@ -44,7 +44,7 @@ def test_a_name_given_confirms_in_a_script_and_a_wrong_one_refuses(level: str, r
     assert rule(plan(risk), Facts(level, "prod", confirmed="orders")).verdict is GO
     wrong = rule(plan(risk), Facts(level, "prod", yes=True, confirmed="payments"))
     assert wrong.verdict is NO
-    assert wrong.sentence == "cannot change topics: --confirm payments was given, and the name is orders"
+    assert wrong.sentence == "cannot change topics: --confirm payments does not match the name orders"
 
 
 def test_the_name_is_the_resource_s_or_of_several_the_context_s() -> None:
@@ -57,10 +57,10 @@ def test_the_name_is_the_resource_s_or_of_several_the_context_s() -> None:
 def test_a_script_without_a_confirmation_gets_a_hint() -> None:
     refused = rule(plan(Risk.DESTRUCTIVE), Facts("type-name", "prod", yes=True))
     assert refused.sentence == (
-        "cannot change topics unless its name is given, which -y does not do here (context prod, guard type-name)"
+        "cannot change topics without confirmation by name; -y is not enough here (context prod, guard type-name)"
     )
     assert refused.hint == "add --confirm orders"
-    assert rule(plan(Risk.DESTRUCTIVE), Facts()).hint == "add -y to go ahead"
+    assert rule(plan(Risk.DESTRUCTIVE), Facts()).hint == "add -y to confirm"
 
 
 @pytest.mark.parametrize("level", LEVELS)
@@ -78,11 +78,14 @@ def test_refusals_name_the_actual_and_the_expected_cluster() -> None:
     other = rule(plan(Risk.SAFE), Facts(context="prod", expected_cluster_id="there"))
     assert other.sentence == "cannot change topics: context prod expects cluster there, and this is here"
     nameless = rule(plan(Risk.SAFE)._replace(cluster_id=None), Facts(expected_cluster_id="there"))
-    assert nameless.sentence == "cannot change topics: the context expects cluster there, and this is one without an id"
+    assert (
+        nameless.sentence
+        == "cannot change topics: the context expects cluster there, and this is a cluster without an id"
+    )
     assert rule(plan(Risk.SAFE), Facts(expected_cluster_id="here")).verdict is GO
 
 
 def test_an_unknown_guard_counts_as_the_strictest() -> None:
     refused = rule(plan(Risk.SAFE), Facts("careful", "prod", yes=True))
     assert refused.verdict is NO
-    assert "its guard 'careful' is none that logctl knows" in refused.sentence
+    assert "its guard 'careful' is unknown to logctl" in refused.sentence

@@ -67,38 +67,38 @@ def broken(path: str, value: Any) -> str:
 @pytest.mark.parametrize(
     ("path", "value", "sentence"),
     [
-        ("logctl_plan", 2, "logctl_plan: 2 is a format that this logctl does not read; it reads 1"),
-        ("logctl_plan", None, "this is not a plan: it has no logctl_plan"),
-        ("colour", 1, "there is no field 'colour' here; there are logctl_plan, title,"),
-        ("title", 7, "title: a text was expected, not 7"),
-        ("title", None, "title: a text was expected"),
-        ("cluster_id", 7, "cluster_id: a text was expected, not 7"),
+        ("logctl_plan", 2, "logctl_plan: format 2 is not supported; this logctl reads format 1"),
+        ("logctl_plan", None, "the file is not a plan: the field logctl_plan is missing"),
+        ("colour", 1, "there is no field 'colour' here; valid fields: logctl_plan, title,"),
+        ("title", 7, "title: a string was expected, not 7"),
+        ("title", None, "title: a string was expected"),
+        ("cluster_id", 7, "cluster_id: a string was expected, not 7"),
         ("changes", {}, "changes: {} is not a list"),
-        ("changes.1", "x", "changes[1]: 'x' is not an object of named fields"),
-        ("changes.0.name", None, "changes[0].name: a text was expected"),
-        ("changes.0.before", 3, "changes[0].before: 3 is not an object of named fields"),
-        ("changes.0.now", 3, "changes[0]: there is no field 'now' here; there are kind, name, before, after"),
+        ("changes.1", "x", "changes[1]: 'x' is not a JSON object"),
+        ("changes.0.name", None, "changes[0].name: a string was expected"),
+        ("changes.0.before", 3, "changes[0].before: 3 is not a JSON object"),
+        ("changes.0.now", 3, "changes[0]: there is no field 'now' here; valid fields: kind, name, before, after"),
         ("steps.1.risk", "wild", "steps[1].risk: 'wild' is not one of safe, disruptive, destructive"),
         ("steps.1.risk", ["safe"], "steps[1].risk: ['safe'] is not one of safe, disruptive, destructive"),
         ("steps.0.action", "os.system", "steps[0].action: there is no action 'os.system'"),
-        ("steps.0.arguments", [], "steps[0].arguments: [] is not an object of named fields"),
-        ("steps.0.about", [{"kind": "toy"}], "steps[0].about[0].name: a text was expected"),
+        ("steps.0.arguments", [], "steps[0].arguments: [] is not a JSON object"),
+        ("steps.0.about", [{"kind": "toy"}], "steps[0].about[0].name: a string was expected"),
         ("steps.0.undo.risk", "", "steps[0].undo.risk: '' is not one of"),
-        ("steps.0.undo.action", None, "steps[0].undo.action: a text was expected"),
-        ("steps.0.gates", [1], "steps[0].gates[0]: a text was expected, not 1"),
+        ("steps.0.undo.action", None, "steps[0].undo.action: a string was expected"),
+        ("steps.0.gates", [1], "steps[0].gates[0]: a string was expected, not 1"),
         ("notes", "x" * 100, "notes: 'xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx... is not a list"),
-        ("wants.topics", [None], "wants.topics[0]: a text was expected"),
+        ("wants.topics", [None], "wants.topics[0]: a string was expected"),
         ("wants.configs", "yes", "wants.configs: 'yes' is neither true nor false"),
-        ("wants.looks", [{"kind": "moon", "name": "a"}], "wants.looks[0].kind: 'moon' cannot be looked at"),
+        ("wants.looks", [{"kind": "moon", "name": "a"}], "wants.looks[0].kind: 'moon' cannot be inspected"),
         ("wants.settings", [{"kind": "moon", "name": "a"}], "wants.settings[0].kind: 'moon' has no settings"),
-        ("wants", [], "wants: [] is not an object of named fields"),
+        ("wants", [], "wants: [] is not a JSON object"),
     ],
 )
 def test_an_error_is_reported_with_its_position(path: str, value: Any, sentence: str) -> None:
     with pytest.raises(UsageError) as refused:
         read_plan(broken(path, value), "plan.json")
     assert refused.value.message.startswith(f"plan.json: {sentence}")
-    assert refused.value.hint == "write one with --dry-run -o json"
+    assert refused.value.hint == "write a plan with --dry-run -o json"
 
 
 @pytest.mark.parametrize(
@@ -109,14 +109,14 @@ def test_an_error_is_reported_with_its_position(path: str, value: Any, sentence:
         ('{"title": "a", "title": "b"}', "plan.json", "plan.json: the field 'title' is given twice"),
         ('{"a":' * 100_000, "plan.json", "plan.json: this is nested too deeply"),
         ('{"steps": [1e999]}', "plan.json", "plan.json: 1e999 is not a finite number"),
-        ("[]", "plan.json", "plan.json: [] is not an object of named fields"),
+        ("[]", "plan.json", "plan.json: [] is not a JSON object"),
         ("steps: [.nan]", "plan.yaml", "plan.yaml: nan is not a finite number"),
         ("a: 1\nb: [", "plan.yaml", "plan.yaml:3: this is not YAML: "),
         ("title: a\ntitle: b", "plan.yml", "plan.yml:2: the field 'title' is given twice"),
         ("!!python/object/apply:os.getpid []", "plan.yaml", "plan.yaml:1: could not determine a constructor"),
         ("[" * 10_000, "plan.yaml", "plan.yaml:1: this is not YAML: exceeded maximum nesting depth"),
         ("? [a]\n: b", "plan.yaml", "plan.yaml:1: found unhashable key"),
-        ("#", "plan.yaml", "plan.yaml: None is not an object of named fields"),
+        ("#", "plan.yaml", "plan.yaml: None is not a JSON object"),
     ],
 )
 def test_a_file_without_a_plan_is_reported_with_its_line(text: str, name: str, sentence: str) -> None:

@@ -88,8 +88,8 @@ def test_a_changed_resource_is_reported_with_both_states() -> None:
     with pytest.raises(StalePlan) as stale:
         remaining(fake_resources.painting("a", "b"), (), seen(a=BLUE, b=None))
     assert stale.value.message == (
-        "toy a is no longer as it was when this was planned: colour was white and is blue; "
-        "toy b is no longer as it was when this was planned: it has gone"
+        "toy a has changed since the plan was made: colour was white and is blue; "
+        "toy b has changed since the plan was made: the resource no longer exists"
     )
 
 
@@ -116,7 +116,7 @@ def test_a_step_that_was_begun_but_not_done_needs_no_undo() -> None:
     back = TakeBack(record(plan, {0: "done", 1: "begun"})).plan(seen(a=RED, b=WHITE))
     assert [step.sentence for step in back.steps] == ["paint a white"]
     nothing = TakeBack(record(plan, {0: "begun"})).plan(seen(a=WHITE, b=WHITE))
-    assert (nothing.steps, nothing.notes) == ((), ("nothing of 1ngc is there to undo",))
+    assert (nothing.steps, nothing.notes) == ((), ("plan 1ngc has nothing to undo",))
 
 
 def test_only_changed_resources_are_undone() -> None:
@@ -130,8 +130,8 @@ def test_steps_without_an_undo_are_named_and_the_others_undone() -> None:
     back = TakeBack(record(plan, {0: "done", 1: "done"})).plan(seen(a=RED, b=RED))
     assert [step.sentence for step in back.steps] == ["paint a white"]
     assert [change.resource for change in back.changes] == [A]
-    assert back.warnings == ("this stays as it is: paint b red: there is no way back",)
-    with pytest.raises(OperationFailed, match="1ngc cannot be undone: paint b red: there is no way back"):
+    assert back.warnings == ("not undone: paint b red: the step is irreversible",)
+    with pytest.raises(OperationFailed, match="1ngc cannot be undone: paint b red: the step is irreversible"):
         TakeBack(record(plan, {1: "done"})).plan(seen(a=WHITE, b=RED))
 
 
@@ -139,7 +139,7 @@ def test_a_secret_that_was_there_cannot_be_put_back() -> None:
     plan = fake_resources.painting("a")
     hidden = Undo("toy.paint", "paint a as it was", {"name": "a", "colour": Secret("canary")})
     plan = plan._replace(steps=(plan.steps[0]._replace(undo=hidden),))
-    with pytest.raises(OperationFailed, match="the value that was there is a secret, which is not kept"):
+    with pytest.raises(OperationFailed, match="the previous value is a secret, which is not kept"):
         TakeBack(record(plan, {0: "done"})).plan(seen(a=RED))
 
 
@@ -158,10 +158,10 @@ def test_what_was_made_again_under_the_same_name_is_not_what_the_plan_made() -> 
     recorded = record(plan, {0: "done"}, {A: {**RED, "id": "1"}})
     same: dict[str, Any] = {**RED, "id": "1", "size": 7}
     assert TakeBack(recorded).plan(seen(a=same)).changes == (Change(A, {**RED, "id": "1"}, None),)
-    with pytest.raises(StalePlan, match="toy a is no longer as it was when this was planned: id was 1 and is 2"):
+    with pytest.raises(StalePlan, match="toy a has changed since the plan was made: id was 1 and is 2"):
         TakeBack(recorded).plan(seen(a={**RED, "id": "2"}))
 
 
 def test_another_cluster_is_refused() -> None:
-    with pytest.raises(UsageError, match="plan 1ngc was made for cluster scripted, and this is other"):
+    with pytest.raises(UsageError, match="plan 1ngc was made for cluster scripted, but the connected cluster is other"):
         TakeBack(record(fake_resources.painting("a"), {0: "done"})).plan(seen(a=RED)._replace(cluster_id="other"))

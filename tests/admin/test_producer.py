@@ -246,7 +246,7 @@ def test_without_idempotence_a_broken_connection_halts_because_repeating_could_d
     with producing(cluster, acks=1) as producer:
         error = halted(producer, b"a", b"b")
     assert isinstance(error, DeadlineExceeded)
-    assert "could double it" in error.message
+    assert "could duplicate records" in error.message
     assert (producer.tally.acknowledged, producer.tally.unknown) == (0, 2)
 
 
@@ -263,7 +263,7 @@ def test_a_partition_without_a_leader_is_named_when_time_is_over(cluster: Script
     with producing(cluster, timeout_s=0.4) as producer:
         error = halted(producer, b"a")
     assert "partition 0 of t" in error.message
-    assert "it has no leader" in error.message
+    assert "the partition has no leader" in error.message
     assert (producer.tally.unknown, producer.tally.unsent) == (0, 1)
 
 

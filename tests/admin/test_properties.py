@@ -44,10 +44,10 @@ def test_known_properties_are_taken() -> None:
     ("pair", "complaint"),
     [
         ("client.id", "has the form name=value"),
-        ("clientid=x", "not a client property logctl knows"),
+        ("clientid=x", "unknown client property"),
         ("security.protocol=TLS", "one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"),
-        ("request.timeout.ms=1", "there is one timeout"),
-        ("linger.ms=5", "changes nothing in logctl"),
+        ("request.timeout.ms=1", "logctl has one timeout"),
+        ("linger.ms=5", "has no effect in logctl"),
         ("sasl.password=canary-1", "can be seen by every user"),
         ("ssl.keystore.password=canary-1", "can be seen by every user"),
         ("ssl.keystore.key=canary-1", "can be seen by every user"),
@@ -179,14 +179,14 @@ def test_a_login_is_found_under_java_names_and_librdkafka_names(tmp_path: Path, 
         ("security.protocol=SASL_SSL", "sasl.mechanism is not set"),
         ("security.protocol=SASL_SSL\nsasl.mechanism=NTLM", "does not speak NTLM"),
         ("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER", "OAUTHBEARER needs a source of tokens"),
-        (SASL, "needs a name to log in with"),
+        (SASL, "needs a user name"),
         (SASL + "sasl.username=ann", "no password was given for ann"),
         (SASL + f'sasl.jaas.config={JAAS} username="ann" password="canary-2";', "sasl.jaas.config cannot be read"),
         (SASL + f'sasl.jaas.config={JAAS} required username="ann" password="canary-2;', "quotation mark is not closed"),
         (SASL + f'sasl.jaas.config={JAAS} required username="ann" "canary-2";', "not all of the form name=value"),
         (
             SASL + 'sasl.jaas.config=x.PlainLoginModule required username="ann" password="canary-2";',
-            "names PlainLoginModule, which is not for SCRAM-SHA-512",
+            "names PlainLoginModule, which is not a login module for SCRAM-SHA-512",
         ),
     ],
 )
@@ -264,7 +264,7 @@ def test_a_properties_file_with_a_secret_that_others_may_read_is_warned_about(tm
     path.write_text("ssl.keystore.password=canary-4\n")
     path.chmod(0o644)
     _, warnings = from_file(str(path))
-    assert warnings == [f"{path} holds a secret, and others than its owner can read it; run: chmod 600 {path}"]
+    assert warnings == [f"{path} holds a secret, and other users can read the file; run: chmod 600 {path}"]
 
 
 # -- file encodings ----------------------------------------------------------------------------------------------------

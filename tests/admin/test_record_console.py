@@ -51,7 +51,7 @@ def test_lines_are_read_as_the_console_producer_does(properties: list[str], line
 @pytest.mark.parametrize(
     ("properties", "line", "complaint"),
     [
-        (["parse.key=true"], b"a", "line 4 has no key: the separator '\\\\t' is not in it"),
+        (["parse.key=true"], b"a", "line 4 has no key: the separator '\\\\t' is missing"),
         (["parse.headers=true"], b"a", "line 4 has no headers"),
         (["parse.headers=true"], b"a\tb", "line 4 has no header value: the separator ':'"),
     ],

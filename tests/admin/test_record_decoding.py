@@ -124,9 +124,9 @@ def test_what_cannot_be_decoded_is_shown_with_the_reason_and_asked_for_once(deco
     for _ in range(2):
         found = decoder.decode(framed(ABSENT, b"\x01"))
         assert found.form == "hex"
-        assert found.reason == "not decoded: the schema registry refuses schema 9: 404 Not Found"
+        assert found.reason == "not decoded: the schema registry refused the request for schema 9: 404 Not Found"
     assert len(Registry.asked) == 1
-    assert "does not fit its Avro schema" in decoder.decode(framed(AVRO, avro_payload() + b"x")).reason
+    assert "does not match its Avro schema" in decoder.decode(framed(AVRO, avro_payload() + b"x")).reason
 
 
 def test_schemas_in_files(tmp_path: Path) -> None:
@@ -138,7 +138,7 @@ def test_schemas_in_files(tmp_path: Path) -> None:
     compiled.write_bytes(descriptor_pb2.FileDescriptorSet(file=[protobuf_file()]).SerializeToString())
     found = PayloadDecoder(SchemaSource(file=f"{compiled}:shop.Order.Line")).decode(LINE)
     assert json.loads(found.text)["id"] == "5"
-    with pytest.raises(UsageError, match=r"it has no message shop\.None"):
+    with pytest.raises(UsageError, match=r"the schema has no message shop\.None"):
         SchemaSource(file=f"{compiled}:shop.None")
 
 
@@ -168,10 +168,10 @@ def test_numbers_are_those_of_the_usual_serializers() -> None:
     decoder = PayloadDecoder()
     assert decoder.decode((-5).to_bytes(8, "big", signed=True), "numbers").text.splitlines()[0] == "long    -5"
     assert decoder.decode(b"\x3f\xf8\0\0\0\0\0\0", "numbers").text.splitlines()[1] == "double  1.5"
-    assert decoder.decode(b"abc", "numbers").reason.endswith("numbers have 1, 2, 4 or 8 bytes, and these are 3")
+    assert decoder.decode(b"abc", "numbers").reason.endswith("numbers have 1, 2, 4 or 8 bytes, but the data has 3")
 
 
 def test_a_page_has_the_beginning_of_a_large_payload() -> None:
     found = PayloadDecoder().decode(b"x" * (3 * PAGE_BYTES))
     assert len(found.text) == PAGE_BYTES
-    assert found.reason == "the first 1,024 KiB of 3,072: an export has all"
+    assert found.reason == "showing the first 1,024 KiB of 3,072; export the record to see all"

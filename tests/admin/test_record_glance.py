@@ -80,7 +80,7 @@ def test_a_leader_that_never_sends_what_it_should_have_is_given_up(monkeypatch: 
     monkeypatch.setattr(record_glance, "_PATIENCE_S", 0.3)
     with leader(lambda partition, limit: fetched(partition)) as (cluster, asked):
         seen = glance(cluster, {("t", 0): Span(11, 50)}, Deadline(10.0))
-    assert str(seen.failures["t", 0]) == "partition 0 of t: its leader sends nothing"
+    assert str(seen.failures["t", 0]) == "partition 0 of t: the leader returned no records"
     assert len(asked) < 20
 
 

@@ -61,7 +61,7 @@ def test_a_value_that_is_null_is_empty() -> None:
         ("re:[", "is not a regular expression"),
         ('"open', "a quotation mark is not closed"),
         ("$.id>many", "'many' is not a number"),
-        ("$[x]", "cannot be read from"),
+        ("$[x]", "is invalid at"),
     ],
 )
 def test_an_invalid_search_is_refused_with_the_reason(text: str, complaint: str) -> None:

@@ -108,7 +108,7 @@ def test_a_change_whose_answer_is_lost_counts_as_done_when_it_is_seen() -> None:
 def test_a_change_whose_answer_is_lost_and_that_is_never_seen_has_an_unknown_outcome() -> None:
     with ScriptedCluster() as scripted, connected(scripted) as cluster:
         scripted.answer("CreateTopics", lambda request, version: None)
-        with pytest.raises(DeadlineExceeded, match="whether it was carried out is unknown"):
+        with pytest.raises(DeadlineExceeded, match="whether the request was carried out is unknown"):
             run(cluster, CreateTopic("t"), timeout_s=0.5)
 
 
@@ -116,7 +116,7 @@ def test_what_was_accepted_and_is_not_seen_is_still_under_way() -> None:
     with ScriptedCluster() as scripted, connected(scripted) as cluster:
         result = CreatableTopicResult(name="t")
         scripted.answer("CreateTopics", lambda request, version: CreateTopicsResponse(topics=[result]))
-        with pytest.raises(DeadlineExceeded, match="accepted, but not yet seen") as caught:
+        with pytest.raises(DeadlineExceeded, match="accepted, but not verified") as caught:
             run(cluster, CreateTopic("t"), timeout_s=0.5)
     assert "logctl topic describe" in caught.value.hint
 
@@ -126,7 +126,7 @@ def test_a_plan_is_refused_after_the_cluster_changed() -> None:
         operation = DeleteTopics(("t",))
         plan = operation.plan(observe(cluster, operation.wants(), Deadline(10)))
         scripted.topics["t"] = [1, 1]
-        with pytest.raises(StalePlan, match="topic t is no longer as it was"):
+        with pytest.raises(StalePlan, match="topic t has changed since the plan was made"):
             list(execute(plan, cluster, Deadline(10)))
         assert scripted.brokers[1].count("DeleteTopics") == 0
 
@@ -159,7 +159,7 @@ def test_a_controllers_listener_is_distinguished_from_a_brokers() -> None:
         scripted.brokers[1].forget("Metadata")
         with pytest.raises(OperationFailed, match="is not a broker") as caught:
             cluster.refresh(Deadline(10))
-    assert "controller's listener" in caught.value.hint
+    assert "controller listener" in caught.value.hint
 
 
 def test_a_broker_without_an_answer_is_named_at_the_deadline() -> None:

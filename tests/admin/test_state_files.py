@@ -69,9 +69,9 @@ def test_a_whole_file_is_read() -> None:
 
 WRONG = {
     "not yaml": ("owner: a\ntopics: [", "1.yaml:3?: this is not YAML"),
-    "a list": ("- owner: a\n", "1.yaml:1: a list is not a list of names with values"),
+    "a list": ("- owner: a\n", "1.yaml:1: a list is not a mapping of names to values"),
     "no owner": ("topics: []\n", "1.yaml:1: owner is missing"),
-    "empty owner": ("owner:\n", "1.yaml:1: owner: a text was expected, not nothing"),
+    "empty owner": ("owner:\n", "1.yaml:1: owner: a string was expected, not nothing"),
     "unknown field": ("owner: a\ntopcis: []\n", "1.yaml:2: topcis: there is no such field"),
     "twice": ("owner: a\ntopics: []\ntopics: []\n", "1.yaml:3: topics is given twice; first in 1.yaml:2"),
     "not a list": ("owner: a\ntopics: {name: x}\n", "1.yaml:2: topics: a mapping is not a list"),

@@ -51,7 +51,7 @@ def test_long_steps_report_their_progress(
         events.add(GateClosed(plan.steps[1], ("2 partitions are under-replicated",)))
         until("waiting to paint b red: 2 partitions are under-replicated\n")
         events.add(Waiting(1, 2))
-        until("waiting until the cluster shows it: 1 of 2 (0 s)\n")
+        until("waiting until the cluster shows the change: 1 of 2 (0 s)\n")
 
 
 def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_interrupt(
@@ -68,8 +68,8 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     events.interrupted()
     how_far = "6 of 12 partitions, 3.0 MiB of 8.0 MiB, about 1 min 30 s left"
     said = capsys.readouterr().err
-    assert f"the cluster goes on with what it was asked for: {how_far}\n" in said
-    assert "hint: go on with `logctl audit resume p1`" in said
+    assert f"the cluster continues the requested work: {how_far}\n" in said
+    assert "hint: continue with `logctl audit resume p1`" in said
     with events:
         deadline = time.monotonic() + 20
         while f"step 1 of 2: {how_far}; paint a red (0 s)\n" not in said:
@@ -77,7 +77,7 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
             said += capsys.readouterr().err
     events.add(ItemDone(plan.changes[0].resource))
     events.interrupted()
-    assert "goes on with" not in capsys.readouterr().err
+    assert "the cluster continues" not in capsys.readouterr().err
 
 
 def test_a_partial_failure_is_reported_as_text_and_as_data(
@@ -97,7 +97,7 @@ def test_a_partial_failure_is_reported_as_text_and_as_data(
         {"name": "toy b", "error": "TOO_WET", "message": "cannot paint toy b: not now", "hint": "try again"}
     ]
     assert partial.value.hint == (
-        f"go on with `logctl audit resume {report['id']}`, or take back what was done with "
+        f"continue with `logctl audit resume {report['id']}`, or undo the completed steps with "
         f"`logctl audit undo {report['id']}`"
     )
 

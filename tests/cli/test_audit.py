@@ -91,7 +91,7 @@ def test_a_list_is_cut_to_what_is_asked_for(shell: Shell, name: str) -> None:
         f"create topic {name}.{number}" for number in (1, 2)
     ]
     assert shell.json("audit", "list", "--state", "failed", "--state", "unknown")["plans"] == []
-    assert "there is no state 'lost'" in shell("audit", "list", "--state", "lost", code=2).err
+    assert "unknown plan state 'lost'" in shell("audit", "list", "--state", "lost", code=2).err
 
 
 def test_a_refused_change_is_written_down_as_failed(shell: Shell, name: str) -> None:
@@ -122,7 +122,7 @@ def test_a_damaged_line_is_reported_and_the_rest_is_shown(shell: Shell, name: st
         file.write("{")
     listed = shell("audit", "list", "-o", "json")
     assert (json.loads(listed.out)["damaged_lines"], len(json.loads(listed.out)["plans"])) == (1, 1)
-    assert "a line of it cannot be read, as a crash leaves it" in listed.err
+    assert "1 journal line cannot be read, possibly after a crash" in listed.err
 
 
 # -- resume and undo ---------------------------------------------------------------------------------------------------
@@ -131,7 +131,7 @@ def test_a_damaged_line_is_reported_and_the_rest_is_shown(shell: Shell, name: st
 def test_a_setting_is_put_back_to_what_it_was(shell: Shell, name: str) -> None:
     shell("topic", "create", name, "--config", "retention.ms=1000")
     shell("config", "set", "--topic", name, "retention.ms=2000", "segment.ms=3000")
-    assert "add -y to go ahead" in shell("audit", "undo", "last", code=5).err, "a lower retention deletes records"
+    assert "add -y to confirm" in shell("audit", "undo", "last", code=5).err, "a lower retention deletes records"
     undone = shell("audit", "undo", "last", "-y", env={})
     assert f"changed topic {name}: retention.ms=1000, segment.ms back to its default" in undone.err
     assert (shell.setting(name, "retention.ms"), shell.setting(name, "segment.ms")) == ("1000", None)
@@ -146,15 +146,16 @@ def test_a_step_without_an_undo_is_reported(shell: Shell, name: str) -> None:
     shell("topic", "create", name)
     shell("topic", "delete", name, "-y")
     refused = shell("audit", "undo", "last", "-y", code=1)
-    assert f"cannot be undone: delete topic {name}, its 1 partition and every record in it: there is no way back" in (
-        refused.err
+    assert (
+        f"cannot be undone: delete topic {name}, its 1 partition and every record in it: the step is irreversible"
+        in (refused.err)
     )
 
 
 def test_undoing_a_creation_is_destructive_and_needs_confirmation(shell: Shell, name: str) -> None:
     shell("topic", "create", name)
-    assert "add -y to go ahead" in shell("audit", "undo", "last", code=5).err
-    assert "[destructive, no way back]" in shell("audit", "undo", "last", "--dry-run").out
+    assert "add -y to confirm" in shell("audit", "undo", "last", code=5).err
+    assert "[destructive, cannot be undone]" in shell("audit", "undo", "last", "--dry-run").out
     shell("audit", "undo", "last", "-y")
     assert "does not exist" in shell("topic", "describe", name, code=1).err
 
@@ -166,7 +167,7 @@ def test_another_cluster_than_the_one_that_was_changed_is_refused(shell: Shell, 
     path.write_text(path.read_text().replace(cluster, "another"))
     for verb in ("resume", "undo"):
         refused = shell("audit", verb, "last", "-y", code=2)
-        assert f"was made for cluster another, and this is {cluster}" in refused.err
+        assert f"was made for cluster another, but the connected cluster is {cluster}" in refused.err
 
 
 def test_ctrl_c_reports_what_was_done_and_how_to_resume(shell: Shell, name: str) -> None:
@@ -174,9 +175,9 @@ def test_ctrl_c_reports_what_was_done_and_how_to_resume(shell: Shell, name: str)
     [plan] = shell.json("audit", "list")["plans"]
     assert plan["state"] == "interrupted"
     assert interrupted.err == (
-        "interrupted: 0 of 1 change done and seen\n"
+        "interrupted: 0 of 1 change done and verified\n"
         f"  not done, or not answered yet: topic {name}\n"
-        f"hint: go on with `logctl audit resume {plan['name']}`, or take back what was done with "
+        f"hint: continue with `logctl audit resume {plan['name']}`, or undo the completed steps with "
         f"`logctl audit undo {plan['name']}`\n"
     )
     shell("audit", "resume", plan["name"])
@@ -224,7 +225,7 @@ def test_a_plan_of_another_command_is_refused(shell: Shell, name: str) -> None:
     assert refused.err == (
         f"error: {path} is not a plan for `logctl topic delete`: it would create topic {name} with the default "
         f"number of partitions and the default replication factor\n"
-        f"hint: carry it out with `logctl topic create --plan {path}`\n"
+        f"hint: run the plan with `logctl topic create --plan {path}`\n"
     )
     assert shell.states() == []
 
@@ -259,14 +260,14 @@ def test_a_plan_is_refused_after_the_cluster_changed(shell: Shell, name: str) ->
     path = planned(shell, "config", "set", "--topic", name, "retention.ms=2000")
     shell("config", "set", "--topic", name, "retention.ms=3000")
     stale = shell("config", "set", "--plan", str(path), code=9)
-    assert f"topic {name} is no longer as it was when this was planned" in stale.err
+    assert f"topic {name} has changed since the plan was made" in stale.err
     assert "configs.retention.ms was 1000 and is 3000" in stale.err
 
 
 def test_a_destructive_plan_file_needs_confirmation_as_well(shell: Shell, name: str) -> None:
     shell("topic", "create", name)
     path = planned(shell, "topic", "delete", name)
-    assert "add -y to go ahead" in shell("topic", "delete", "--plan", str(path), code=5).err
+    assert "add -y to confirm" in shell("topic", "delete", "--plan", str(path), code=5).err
     shell("topic", "delete", "--plan", str(path), "--confirm", name)
 
 
@@ -361,7 +362,9 @@ def test_a_change_is_confirmed_at_the_terminal(
     prompt = asked.format(name=name, prod="\x1b[1;31mprod\x1b[0m")
     said, ended = at_a_terminal(shell, answer.format(name=name), prompt, "topic", "delete", name)
     assert ended == code
-    assert f"about to delete topic {name}, its 1 partition and every record in it [destructive, no way back]" in said
+    assert (
+        f"about to delete topic {name}, its 1 partition and every record in it [destructive, cannot be undone]" in said
+    )
     assert ("interrupted: nothing was changed" in said) == (code == 130)
 
 

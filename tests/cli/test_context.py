@@ -98,11 +98,11 @@ def test_a_secret_in_the_file_is_not_shown(run: Run) -> None:
         (["a"], "no address was given for a"),
         (["a", "-b", "x:y"], "is not an address"),
         (["a b", "-b", "x:1"], "cannot be the name of a context"),
-        (["a", "-b", "x:1", "--guard", "ask"], "--guard is one of none, confirm, type-name, read-only"),
-        (["a", "-b", "x:1", "--colour", "mauve"], "--colour is one of red"),
+        (["a", "-b", "x:1", "--guard", "ask"], "--guard must be one of none, confirm, type-name, read-only"),
+        (["a", "-b", "x:1", "--colour", "mauve"], "--colour must be one of red"),
         (["a", "-b", "x:1", "-X", "sasl.password=canary-8"], "can be seen by every user"),
         (["a", "--command-config", "/absent/file"], "/absent/file cannot be read"),
-        (["kept", "-b", "x:1"], "there is a context kept already"),
+        (["kept", "-b", "x:1"], "context kept already exists"),
     ],
 )
 def test_a_context_that_cannot_be_is_not_added(run: Run, flags: list[str], complaint: str) -> None:
@@ -207,7 +207,7 @@ def test_the_environment_names_cluster_and_context(
 
 
 def test_without_a_cluster_the_error_names_the_next_step(run: Run) -> None:
-    assert "start one with `logctl up`, or name a cluster with -b" in run("topic", "list", code=2)[1]
+    assert "start a node with `logctl up`, or name a cluster with -b" in run("topic", "list", code=2)[1]
 
 
 def test_a_typing_mistake_in_a_file_is_warned_about_once(run: Run, cluster: ScriptedCluster, tmp_path: Path) -> None:
@@ -235,7 +235,7 @@ def test_an_address_may_begin_with_its_protocol(run: Run, cluster: ScriptedClust
 def test_a_relative_path_in_the_file_of_a_context_is_warned_about(run: Run, tmp_path: Path) -> None:
     (tmp_path / "client.properties").write_text("bootstrap.servers=a:1\nssl.truststore.location=ca.pem\n")
     _, said = run("context", "add", "a", "--command-config", str(tmp_path / "client.properties"))
-    assert "line 2: ssl.truststore.location=ca.pem is looked for in the folder where a command runs" in said
+    assert "line 2: ssl.truststore.location=ca.pem is relative to the working directory of each command" in said
 
 
 def test_a_context_has_its_colour_on_a_terminal_and_nowhere_else(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -52,10 +52,10 @@ def test_install_and_list(machine: dict[str, str]) -> None:
     maven(machine, 'mkdir -p "$out"; echo jar > "$out/kafka.jar"')
     done = install(machine)
     assert (done.code, done.out) == (0, "")
-    assert "Maven fetches it" in done.err
+    assert "downloading about 120 MB with Maven" in done.err
     assert "(1 jars), with Java 21" in done.err
     assert listed(machine) == [BUNDLED, ("apache-4.4.0", "ready", "maven")]
-    assert "Maven fetches it" not in install(machine).err, "what is there stays"
+    assert "downloading about 120 MB with Maven" not in install(machine).err, "what is there stays"
 
 
 def test_what_is_damaged_is_listed_and_put_there_anew(machine: dict[str, str]) -> None:
@@ -84,7 +84,7 @@ def test_what_is_missing_is_named(machine: dict[str, str]) -> None:
     assert (done.code, "its repository was not reached" in done.err) == (1, True)
     assert listed(machine) == [BUNDLED]
     done = run("engine", "install", "redpanda", env=machine)
-    assert (done.code, "the engine to install is called apache" in done.err) == (2, True)
+    assert (done.code, "run `logctl engine install apache`" in done.err) == (2, True)
     assert install(machine, "--version", "new").code == 2
     (Path(machine["PATH"]) / "java").unlink()
     done = install(machine)

@@ -82,7 +82,7 @@ def test_in_the_background_it_stays_until_down(tmpdir: Path) -> None:
     assert done.code == 0, done.err
     assert READY.fullmatch(done.out)
     [data] = tmpdir.iterdir()
-    assert done.err.startswith(f"stop it with `logctl down --data {data}` (process ")
+    assert done.err.startswith(f"stop the node with `logctl down --data {data}` (process ")
     assert run("topic", "create", "orders", bootstrap=done.out.strip()).code == 0
     assert run("down", "--data", str(data)).code == 0
     wait_until(lambda: list(tmpdir.iterdir()) == [], "the data to go")
@@ -120,7 +120,7 @@ def test_what_a_killed_node_left_goes_when_the_next_one_starts(tmpdir: Path) -> 
     [data] = killed(tmpdir)
     node = Foreground(tmpdir)
     assert not data.exists()
-    assert f"removed {data}: an ephemeral node that was killed had left it\n" in node.end(signal.SIGTERM)[2]
+    assert f"removed {data}, left behind by an ephemeral node that was killed\n" in node.end(signal.SIGTERM)[2]
     assert list(tmpdir.iterdir()) == []
 
 
@@ -178,9 +178,12 @@ def test_a_start_that_fails_leaves_nothing(tmpdir: Path, more: tuple[str, ...]) 
 
 def test_flags_that_do_not_go_together_are_usage_errors(tmpdir: Path) -> None:
     for flags, says in (
-        (("--ephemeral", "--data", str(tmpdir)), "error: --ephemeral makes a folder of its own\nhint: "),
-        (("--until-eof",), "error: --until-eof goes with --ephemeral, and not with --detach\n"),
-        (("--ephemeral", "--detach", "--until-eof"), "error: --until-eof goes with --ephemeral, and not with"),
+        (("--ephemeral", "--data", str(tmpdir)), "error: --ephemeral creates its own temporary data folder\nhint: "),
+        (("--until-eof",), "error: --until-eof requires --ephemeral and cannot be combined with --detach\n"),
+        (
+            ("--ephemeral", "--detach", "--until-eof"),
+            "error: --until-eof requires --ephemeral and cannot be combined with",
+        ),
     ):
         done = run("up", *flags)
         assert done.code == 2

@@ -234,7 +234,7 @@ def test_a_reset_shows_each_partition_and_runs_after_confirmation(
     assert titles.split() == ["GROUP", "TOPIC", "PARTITION", "CURRENT", "NEW", "DELTA"]
     assert [row.split() for row in rows] == [[group, pair, "0", "1", "3", "+2"], [group, pair, "1", "-", "0", "-"]]
     asked = logctl(*reset)
-    assert (asked.code, "add -y to go ahead" in asked.err) == (5, True)
+    assert (asked.code, "add -y to confirm" in asked.err) == (5, True)
     assert logctl(*reset, "--execute").code == 0
     assert logctl(*reset, "--dry-run").out == f"group {group} is already at the requested offsets; nothing to do\n"
 
@@ -322,8 +322,8 @@ def test_positions_are_copied_in_the_topics_named(logctl: Logctl, bootstrap: str
 @pytest.mark.parametrize(
     ("flags", "said"),
     [
-        (("--state", "stabel"), "--state stabel: there is no such state\nhint: there are Stable, Empty"),
-        (("--type", "classic,shar"), "--type shar: there is no such type\nhint: there are classic, consumer"),
+        (("--state", "stabel"), "--state stabel: there is no such state\nhint: choose from: Stable, Empty"),
+        (("--type", "classic,shar"), "--type shar: there is no such type\nhint: choose from: classic, consumer"),
     ],
 )
 def test_a_misspelt_filter_is_named(logctl: Logctl, flags: tuple[str, str], said: str) -> None:

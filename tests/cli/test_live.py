@@ -83,7 +83,7 @@ def test_ctrl_c_sends_what_was_read_in_whole_lines_and_is_reported(logctl: Logct
         writer.send_signal(signal.SIGINT)
         _, err = writer.communicate(timeout=30)
     assert err.decode().splitlines() == [
-        "interrupted: waiting for what was read to be acknowledged; Ctrl-C again to stop",
+        "interrupted: waiting for pending records to be acknowledged; Ctrl-C again to stop",
         f"2 records acknowledged in {topic} (partition 0: 0 to 1)",
     ]
     assert writer.returncode == 130

@@ -76,8 +76,8 @@ def test_three_grow_to_four_and_shrink_back(folder: Path) -> None:
     preview = logctl_in(folder, "node", "decommission", "4", "--drain", *place, "--dry-run")
     assert preview.out.splitlines()[:4] == [
         "move 2 replicas of 1 topic from node 4 to other brokers (1, 2, 3) [disruptive]",
-        "stop node 4 [disruptive, no way back]",
-        "unregister broker 4 [disruptive, no way back]",
+        "stop node 4 [disruptive, cannot be undone]",
+        "unregister broker 4 [disruptive, cannot be undone]",
         f"set {folder}/node-4 aside by renaming it",
     ]
     slowly = ("--throttle", "50MiB", "--batch", "1")
@@ -102,7 +102,7 @@ def test_a_node_that_joins_with_a_vote_can_replace_one_that_is_gone(folder: Path
     assert "node 4 is now a voter" in joined.err
     assert voters(folder) == {1, 2, 3, 4}
     again = logctl_in(folder, "node", "join", "--voter", "--node-id", "4", "--detach", "--data", str(folder))
-    assert "node 4 runs already" in again.err
+    assert "node 4 is already running" in again.err
     assert "is already a voter" in again.err
     first = local_nodes.nodes_in(folder)[0]
     assert first.pid is not None
@@ -151,9 +151,9 @@ def test_a_directory_of_its_own_gets_settings_that_it_can_be_started_with(
     assert "node 4 is in the cluster and has caught up" in joined.err
     config = local_nodes.read_properties(tmp_path / "four.properties")
     assert (config["node.id"], config["process.roles"]) == ("4", "broker")
-    assert "node 4 runs already" in own("four").err
+    assert "node 4 is already running" in own("four").err
     assert f"{tmp_path}/four belongs to node 4, not to node 9" in own("four", "--node-id", "9", code=5).err
-    assert "is that of a node without a vote" in own("four", "--voter", code=2).err
+    assert "configures a node that is not a voter" in own("four", "--voter", code=2).err
     elsewhere = logctl_in(folder, "node", "decommission", "4", "-y", code=5)
     assert "holds no replicas, but runs on 127.0.0.1" in elsewhere.err
     logctl_in(folder, "node", "decommission", "4", "-y", "--data", str(tmp_path / "four"))
@@ -164,13 +164,13 @@ def test_who_may_not_join_leaves_no_trace(folder: Path, own: Callable[..., Comma
     assert "node 2 is a voter of this cluster" in own("other", "--node-id", "2", code=5).err
     (tmp_path / "strange").mkdir()
     (tmp_path / "strange" / "meta.properties").write_text("version=1\ncluster.id=another\nnode.id=4\n")
-    assert "belongs to cluster another, and this is" in own("strange", code=5).err
+    assert "belongs to cluster another, but the connected cluster is" in own("strange", code=5).err
     assert "needs a listener for clients" in own("other", "--listener", "CONTROLLER://127.0.0.1:1", code=2).err
     wrong = own("other", "-c", "num.partitions=many", code=2)
     assert "num.partitions" in wrong.err
     assert [path.name for path in tmp_path.iterdir()] == ["strange"]
     nowhere = logctl_in(folder, "node", "join", "--data", str(tmp_path), "--detach", code=2)
-    assert "is not a folder of several nodes" in nowhere.err
+    assert "is not the data folder of a multi-node cluster" in nowhere.err
 
 
 # -- where a cluster begins --------------------------------------------------------------------------------------------

@@ -82,7 +82,7 @@ def test_sorting_goes_by_value_and_puts_what_is_unknown_last() -> None:
 def test_a_column_that_there_is_not_is_named_with_those_there_are(layout: Layout) -> None:
     with pytest.raises(UsageError, match="no column 'colour'") as caught:
         laid_out(FRUITS.view(ITEMS), layout)
-    assert caught.value.hint == "there are name, weight, letters"
+    assert caught.value.hint == "available columns: name, weight, letters"
 
 
 def test_items_with_rows_become_blocks_or_flat_csv() -> None:

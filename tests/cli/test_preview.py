@@ -25,7 +25,7 @@ def test_what_moves_in_groups_is_one_table() -> None:
     )
     steps = (Step("group.set_offsets", "move them", {}, Risk.DISRUPTIVE),)
     assert plan_text(Plan("reset", changes, steps)) == (
-        "move them [disruptive, no way back]\n"
+        "move them [disruptive, cannot be undone]\n"
         "GROUP            TOPIC         PARTITION  CURRENT  NEW  DELTA\n"
         "billing          orders                0        5    0     -5\n"
         "billing          orders-to-be         10        7   17    +10\n"

@@ -108,8 +108,8 @@ def test_a_line_that_is_wrong_stops_the_input_and_what_came_before_is_sent(logct
     assert done.code == 4
     assert done.err == (
         f"1 record acknowledged in {topic} (partition 0: 0 to 0)\n"
-        "error: the input was read up to a line that is wrong\n"
-        "  line 2 has no key: the separator ':' is not in it\n"
+        "error: producing stopped at an invalid input line\n"
+        "  line 2 has no key: the separator ':' is missing\n"
     )
     assert logctl("record", "consume", topic).out == "1\n"
     nowhere = logctl("record", "produce", topic, "--json", stdin='{"value": "a", "partition": 9}')

@@ -200,14 +200,14 @@ def test_a_topic_is_deleted_and_gone(logctl: Logctl, topic: str) -> None:
 def test_nothing_is_deleted_without_confirmation(logctl: Logctl, topic: str) -> None:
     done = logctl("topic", "delete", topic)
     assert (done.code, done.out) == (5, "")
-    assert "no terminal to ask at\nhint: add -y to go ahead\n" in done.err
+    assert "no terminal for the prompt\nhint: add -y to confirm\n" in done.err
     assert logctl("topic", "describe", topic).code == 0
 
 
 def test_a_rehearsal_deletes_nothing(logctl: Logctl, topic: str) -> None:
     done = logctl("topic", "delete", topic, "--dry-run")
     assert done.code == 0
-    sentence = f"delete topic {topic}, its 1 partition and every record in it [destructive, no way back]"
+    sentence = f"delete topic {topic}, its 1 partition and every record in it [destructive, cannot be undone]"
     assert done.out.startswith(f"{sentence}\ntopic {topic}\n  - id: ")
     assert logctl("topic", "describe", topic).code == 0
 

@@ -89,10 +89,10 @@ def test_a_running_node_is_not_reported_as_changed(data: Path) -> None:
     up(data, "--port", str(port), "-c", "num.partitions=3")
     assert "is running already" in up(data, "--port", str(port), "-c", "num.partitions=3").err
     for flags, says in (
-        (("--port", str(free_port())), f"listen from port {port} on"),
-        (("-c", "num.partitions=4"), "was started with other options: -c num.partitions"),
-        (("--unset", "num.partitions"), "was started with other options: -c num.partitions"),
-        (("--log-format", "json"), "was started with other options: --log-format"),
+        (("--port", str(free_port())), f"use ports starting at {port},"),
+        (("-c", "num.partitions=4"), "is already running with other options: -c num.partitions"),
+        (("--unset", "num.partitions"), "is already running with other options: -c num.partitions"),
+        (("--log-format", "json"), "is already running with other options: --log-format"),
     ):
         refused = run("up", "--data", str(data), "--detach", *flags)
         assert (refused.code, says in refused.err) == (2, True), refused.err

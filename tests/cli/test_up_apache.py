@@ -52,10 +52,10 @@ def status(data: Path) -> dict[int, dict[str, Any]]:
     [
         (("--nodes", "0"), "error: --nodes 0: a cluster has at least one node"),
         (("--nodes", "10", "--detach"), "error: --nodes 10: the bundled engine runs 1 to 9 nodes"),
-        (("--heap", "1g"), "error: --heap is for Apache Kafka's nodes\nhint: add --engine apache"),
-        (("--engine", "redpanda"), "error: --engine is logctl or apache, not 'redpanda'"),
+        (("--heap", "1g"), "error: --heap applies only to Apache Kafka nodes\nhint: add --engine apache"),
+        (("--engine", "redpanda"), "error: --engine must be logctl or apache, not 'redpanda'"),
         (("--engine", "apache", "--nodes", "0"), "error: --nodes 0: a cluster has at least one node"),
-        (("--engine", "apache", "--ephemeral"), "error: --ephemeral is for the bundled engine"),
+        (("--engine", "apache", "--ephemeral"), "error: --ephemeral works only with the bundled engine"),
         (("--engine", "apache", "-c", "num.partition=1"), "error: -c num.partition: there is no setting"),
     ],
 )
@@ -161,7 +161,7 @@ def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
     wait_until(lambda: " ready " in log.read_text() or process.poll() is not None, "Apache Kafka to be ready")
     process.kill()
     process.wait()
-    assert "goes to Apache Kafka; back with `logctl up --engine logctl --data" in log.read_text()
+    assert "to Apache Kafka; switch back with `logctl up --engine logctl --data" in log.read_text()
     assert run("record", "consume", "orders", "-n", "2", bootstrap=address).out == "one\ntwo\n"
     assert status(data)[1]["state"] == "running"
     assert run("down", "--data", str(data)).code == 0
@@ -177,6 +177,6 @@ def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
     assert "num.io.threads" not in node["settings"], "it did not start with that"
 
     done = up(data, "--engine", "logctl", "--port", port, "--detach")
-    assert "goes from Apache Kafka to the bundled engine" in done.err
+    assert "from Apache Kafka to the bundled engine" in done.err
     assert run("record", "consume", "orders", "-n", "2", bootstrap=address).out == "one\ntwo\n"
     assert status(data)[1]["engine"] == "logctl"

@@ -89,7 +89,7 @@ def test_producers_go_on_while_two_nodes_join_and_topics_get_more_replicas(folde
         grown.set()
         writer.join()
     assert more.code == 0, more.err
-    assert "node 1 is started anew" in more.err
+    assert "restarting node 1" in more.err
     assert not refused
     assert voters(address) == [1, 2, 3]
     altered = run("topic", "alter", "orders", "--replication-factor", "3", "-y", bootstrap=address)

@@ -47,7 +47,7 @@ def test_a_killed_node_is_started_again_and_the_others_keep_running(folder: Path
     wait_until(lambda: not nodes(folder)[1].is_running, "node 2 to be gone")
     again = run("up", "--detach", "--data", str(folder))
     assert again.code == 0, again.err
-    assert "node 1 runs already" in again.err
+    assert "node 1 is already running" in again.err
     after = {node.node_id: node.pid for node in nodes(folder)}
     assert (after[1], after[3]) == (before[1], before[3])
     assert after[2] not in (None, before[2])
@@ -106,7 +106,7 @@ def test_nodes_leave_one_by_one_and_not_by_a_number(folder: Path) -> None:
     assert run("down", "--data", str(folder)).code == 0
     other = run("up", "--nodes", "2", "--detach", "--data", str(folder))
     assert other.code == 2
-    assert "holds 3 nodes, and --nodes 2 would leave some out" in other.err
+    assert "holds 3 nodes, and --nodes 2 would drop some nodes" in other.err
     assert f"`logctl node decommission 3 --drain --data {folder}`" in other.err
     assert run("up", "--nodes", "10", "--detach", "--data", str(folder)).code == 2
     (folder / "nodes.json").write_text("{")

@@ -41,14 +41,14 @@ NOWHERE = "127.0.0.1:1"
         (["topic", "create", "a", "--partitions", "0"], "partitions must be 1 or more, not 0", ""),
         (["topic", "list", "--timeout", "soon"], "'soon' is not a duration", "write it as 30, 30s, 500ms"),
         (["topic", "list", "-b", "host:port"], "'host:port' is not an address of the form HOST:PORT", ""),
-        (["topic", "list", "-X", "ssl.ca=x"], "-X ssl.ca: this is not a client property", "did you mean ssl.ca.pem?"),
+        (["topic", "list", "-X", "ssl.ca=x"], "-X ssl.ca: unknown client property", "did you mean ssl.ca.pem?"),
         (["topic", "list", "--topic", "("], "'(' is not a regular expression", ""),
         (["topic", "delete"], "no topic was named", ""),
         (["record", "produce", "a", "--json", "--raw"], "--json describes whole records", ""),
         (["record", "produce", "a", "--key-separator", ""], "the key separator cannot be empty", ""),
         (["record", "produce", "a", "-H", "x"], "a header has the form name=value", ""),
         (["record", "consume", "a", "--from", "soon"], "'soon' is not a position", "write beginning, end, an offset"),
-        (["record", "consume", "a", "-f", "--to", "3"], "--follow has no end", ""),
+        (["record", "consume", "a", "-f", "--to", "3"], "--follow cannot be combined with --to", ""),
         (["record", "consume", "a", "--format", "%q"], "%q in the template '%q' is not a field", "the fields are"),
         (["record", "consume", "a", "-n", "-1"], "-n -1: must be 0 or more", ""),
     ],
@@ -67,7 +67,7 @@ def test_no_cluster_was_named_and_none_is_running(tmp_path: Path) -> None:
         2,
         "",
         "error: no cluster was named, and no local node is running\n"
-        "hint: start one with `logctl up`, or name a cluster with -b HOST:PORT or -C CONTEXT\n",
+        "hint: start a node with `logctl up`, or name a cluster with -b HOST:PORT or -C CONTEXT\n",
     )
 
 

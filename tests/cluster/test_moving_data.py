@@ -280,7 +280,7 @@ def test_a_destination_dies_midway(logctl):
         assert logctl.status()["left_ms"] is None
         logctl("reassign", "cancel", "-y")
     settles(lambda: sorted(logctl.partitions()[0].replicas), [1, 2])
-    settles(lambda: "as before" in logctl("reassign", "throttle", "clear").err, True)
+    settles(lambda: "throttles are restored" in logctl("reassign", "throttle", "clear").err, True)
 
 
 def test_a_source_dies_so_that_cancelling_is_refused_and_it_is_replaced(logctl):
@@ -291,7 +291,7 @@ def test_a_source_dies_so_that_cancelling_is_refused_and_it_is_replaced(logctl):
             assert "original replicas are on brokers that are down" in logctl("reassign", *verb, "-y", code=5).err
         logctl("reassign", "execute", "--replace", "1=3", "--throttle", "100MiB", *ANY_DISK, "-y")
         logctl.has([2, 3], [3, 2])
-    settles(lambda: "as before" in logctl("reassign", "throttle", "clear").err, True)
+    settles(lambda: "throttles are restored" in logctl("reassign", "throttle", "clear").err, True)
 
 
 @pytest.fixture

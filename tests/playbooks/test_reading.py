@@ -66,18 +66,18 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
         ),
         ("  - change: topic add-partitions\n    with: {topic: a}\n", "a.yaml:4:13: topic add-partitions needs total"),
         ("  - check: cluster.offline == 0\n", "a.yaml:4:12: cluster has no offline"),
-        ("  - check: size(topcs) > 0\n", "a.yaml:4:12: `size(topcs) > 0` reads topcs, which there is not here"),
-        ("  - check: size(topics\n", "a.yaml:4:12: `size(topics` is not an expression: at its character"),
+        ("  - check: size(topcs) > 0\n", "a.yaml:4:12: `size(topcs) > 0` reads topcs, which is not defined here"),
+        ("  - check: size(topics\n", "a.yaml:4:12: `size(topics` is not an expression: at character"),
         ("  - until: true\n", "a.yaml:4:5: a step with until needs the field deadline"),
         ("  - tell: a\n    check: 'true'\n", "a.yaml:4:5: a step can have only one of check, tell"),
         ("  - tell: a\n    tell: b\n", "a.yaml:5:5: tell is given twice"),
         ("  - tell: a\n    wen: 'true'\n", "a.yaml:5:5: there is no field 'wen' in a step with tell"),
         ("  - tell: a\n    gate: [replicas]\n", "a.yaml:5:11: there is no health check 'replicas'"),
-        ("  - tell: ${name\n", "a.yaml:4:11: `${name` has an expression without an end"),
+        ("  - tell: ${name\n", "a.yaml:4:11: `${name` has an unclosed expression"),
         ("  - run: systemctl stop kafka\n    hosts: a\n", "a.yaml:4:10: a command is a list"),
         ("  - upload: ../b\n    hosts: a\n    to: /b\n", "a.yaml:4:13: ../b is not in the folder of the playbook"),
-        ("  - tell: &x a\n  - tell: *x\n", "a.yaml:4:11: an alias (*name) refers to this"),
-        ("  []\n", "a.yaml:4:3: there is no step in it"),
+        ("  - tell: &x a\n  - tell: *x\n", "a.yaml:4:11: playbooks do not support YAML aliases"),
+        ("  []\n", "a.yaml:4:3: the list of steps is empty"),
     ],
 )
 def test_a_mistake_is_named_with_its_place(steps: str, complaint: str) -> None:
@@ -93,7 +93,7 @@ def test_all_mistakes_are_found_at_once() -> None:
 def test_aliases_that_unfold_to_a_large_file_are_refused_at_once() -> None:
     levels = "".join(f"  l{n}: &l{n} [{', '.join([f'*l{n - 1}'] * 9)}]\n" for n in range(1, 60))
     [found] = faults(f"{HEAD}parameters:\n  l0: &l0 [x]\n{levels}steps: [{{tell: a}}]\n")
-    assert "an alias" in found
+    assert "YAML aliases" in found
 
 
 PARAMETERS = """parameters:

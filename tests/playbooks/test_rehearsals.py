@@ -21,7 +21,7 @@ def test_a_rehearsal_leaves_the_real_cluster_as_it_is(shell: PlaybookShell, name
 """)
     done = shell("playbook", "rehearse", path)
     assert done.out == "there are 3\n"
-    assert "the real cluster is as it was" in done.err
+    assert "the real cluster is unchanged" in done.err
     found = shell.topic(name)
     assert found is not None
     assert found["partitions"] == 2
@@ -41,7 +41,7 @@ def test_a_fault_that_cannot_happen_is_refused(shell: PlaybookShell, fault: str,
 def test_a_fault_shows_where_the_playbook_would_stop(shell: PlaybookShell, name: str) -> None:
     path = shell.write(f"  - tell: on it goes\n  - change: topic create\n    with: {{topics: [{name}]}}\n")
     refused = shell("playbook", "rehearse", path, "--fault", "2=kill:1", "--timeout", "3", code=7)
-    assert "2  fault: node 1 is killed" in refused.err
+    assert "2  fault: killed node 1" in refused.err
     assert "2  topic create: failed" in refused.err
 
 
@@ -51,7 +51,7 @@ def test_nothing_is_left_of_a_rehearsal_that_is_killed_or_interrupted(
 ) -> None:
     path = shell.write("  - tell: begun\n")
     ended = shell("playbook", "rehearse", path, code=code, kill=Kill(0, moment))
-    folder = Path(re.findall(r"is played by 1 node in (\S+)", ended.err)[0])
+    folder = Path(re.findall(r"rehearsing on 1 node in (\S+)", ended.err)[0])
     assert re.search("node 1 is ready at ", ended.err)
     wait_until(lambda: not folder.exists(), "the folder of the rehearsal to go", 30)
 
@@ -59,4 +59,4 @@ def test_nothing_is_left_of_a_rehearsal_that_is_killed_or_interrupted(
 def test_steps_on_machines_are_named_and_not_done_in_a_rehearsal(shell: PlaybookShell) -> None:
     told = shell("playbook", "rehearse", "from-logctl-to-apache", "-p", f"data={shell.home}/data").err
     assert f"localhost: not done in a rehearsal: run logctl, down, --data={shell.home}/data" in told
-    assert "from-logctl-to-apache was rehearsed to its end" in told
+    assert "the rehearsal of from-logctl-to-apache completed" in told

@@ -212,10 +212,13 @@ def test_a_cluster_that_never_had_a_group_is_named_with_a_way_out(shell: Playboo
         [way_out] = re.findall("`logctl (.*?)`", warned)
         fresh(*way_out.replace("TOPIC", "orders").split(), "-y")
         fresh("topic", "delete", "orders", "-y")
-        assert "not excluded" not in fresh("playbook", "run", path, "-y").err
+        assert "cannot lock this cluster" not in fresh("playbook", "run", path, "-y").err
 
 
 def test_an_approval_needs_a_terminal_or_its_flag(shell: PlaybookShell) -> None:
     path = shell.write("  - approve: Is the window open?\n  - tell: on it goes\n")
-    assert "there is no terminal to ask at: Is the window open?" in shell("playbook", "run", path, code=5).err
+    assert (
+        "approval is required, but there is no terminal: Is the window open?"
+        in shell("playbook", "run", path, code=5).err
+    )
     assert shell("playbook", "resume", "last", "--approve").out == "on it goes\n"

@@ -179,7 +179,7 @@ def test_what_is_missing_is_found_before_connecting(machine: Machine, tmp_path: 
     assert (done.code, "packaging/executable" in done.err) == (2, True)
     path().write_text(path().read_text().replace(f"    cluster_id: {CLUSTER}\n", ""))
     done = run_command("node", "install", "kafka-1", *machine.flags)
-    assert (done.code, "write into the context: cluster_id: " in done.err) == (2, True)
+    assert (done.code, "add to the context: cluster_id: " in done.err) == (2, True)
 
 
 # -- the files of a node -----------------------------------------------------------------------------------------------

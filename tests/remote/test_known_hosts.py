@@ -66,7 +66,7 @@ def test_another_key_is_refused_and_so_is_a_revoked_one(known: KnownHosts) -> No
     written(known, f"kafka-1 {TEXT}\n@revoked * {TEXT}\n")
     with pytest.raises(HostKeyChanged, match=r"is revoked in .*line 2"):
         known.check("one", "kafka-1", 22, KEY)
-    with pytest.raises(HostKeyChanged, match=r"it shows ssh-ed25519 SHA256:.*, and recorded is .*line 1"):
+    with pytest.raises(HostKeyChanged, match=r"presents ssh-ed25519 SHA256:.*, but the recorded key is .*line 1"):
         known.check("one", "kafka-1", 22, OTHER)
 
 

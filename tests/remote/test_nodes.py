@@ -218,7 +218,7 @@ def test_a_refused_key_is_named(server: SshServer, tmp_path: Path) -> None:
     with of(server, host(server, key=str(make_key(tmp_path / "other")))) as nodes:
         error = failure(nodes.run(None, ["true"]))
     assert isinstance(error, AccessDenied)
-    assert "it refused 1 key" in error.message
+    assert "the server refused 1 key" in error.message
 
 
 def test_a_key_with_a_passphrase_asks_for_it_once(server: SshServer, tmp_path: Path) -> None:
@@ -246,7 +246,7 @@ def test_a_jump_host_leads_to_another(server: SshServer) -> None:
 
 def test_jump_hosts_in_a_circle_are_refused(server: SshServer) -> None:
     with of(server, host(server, "a", jump="b"), host(server, "b", jump="a")) as nodes:
-        assert "in a circle: a -> b -> a" in failure(nodes.run(["a"], ["true"])).message
+        assert "form a cycle: a -> b -> a" in failure(nodes.run(["a"], ["true"])).message
 
 
 # -- sudo --------------------------------------------------------------------------------------------------------------

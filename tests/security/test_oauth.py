@@ -158,8 +158,14 @@ def test_a_command_that_fails_is_named(line, complaint):
     ("line", "complaint"),
     [
         ("logctl.oauth.token.command=echo abc", "may not name a command"),
-        ("sasl.jaas.config=com.sun.security.auth.module.JndiLoginModule required;", "not for OAUTHBEARER"),
-        ("sasl.jaas.config=com.sun.security.auth.module.LdapLoginModule required;", "not for OAUTHBEARER"),
+        (
+            "sasl.jaas.config=com.sun.security.auth.module.JndiLoginModule required;",
+            "not a login module for OAUTHBEARER",
+        ),
+        (
+            "sasl.jaas.config=com.sun.security.auth.module.LdapLoginModule required;",
+            "not a login module for OAUTHBEARER",
+        ),
     ],
 )
 def test_a_properties_file_runs_no_code(tmp_path, line, complaint):

@@ -183,7 +183,7 @@ def test_large_records_do_not_stall_the_screen(node):
         dash.wait_for("all records")
         dash.stall_ms = 0.0
         dash.press("up", "enter")
-        dash.wait_for("the first 1,024 KiB of 9,766: an export has all")
+        dash.wait_for("showing the first 1,024 KiB of 9,766; export the record to see all")
         dash.press("b")
         dash.wait_for("offset 0")
         dash.wait_for("json")

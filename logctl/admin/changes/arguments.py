@@ -185,7 +185,7 @@ def named_values(texts: Sequence[str], option: str = "", form: str = "NAME=VALUE
         name = name.strip()
         if not equals or not name:
             if form in ("NAME=VALUE", "SETTING=VALUE"):
-                hint = "" if option else "`unset` puts one back to its default"
+                hint = "" if option else "use `unset` to restore a setting's default"
                 raise UsageError(f"{lead}{text}: a setting has the form name=value", hint)
             noun = form.partition("=")[0].lower()
             raise UsageError(f"{lead}{text}: a {noun} has the form {form.lower()}")
@@ -205,7 +205,7 @@ VALUE_TYPES: Final[Mapping[type, ValueType]] = {
     int: ValueType(_whole, "a whole number"),
     float: ValueType(_number, "a number"),
     str: ValueType(_text, "a text"),
-    tuple: ValueType(_texts, "a list of texts"),
-    dict: ValueType(_table, "a table of names and values"),
+    tuple: ValueType(_texts, "a list of strings"),
+    dict: ValueType(_table, "a mapping of names to values"),
     Secret: ValueType(_secret, "a text", hidden=True),
 }

@@ -53,7 +53,7 @@ class Value:
     def pairs(self) -> dict[str, Value]:
         """Names that are the document's own, each with its value."""
         if not self.is_mapping:
-            raise self.wrong(f"{self._shown} is not a list of names with values")
+            raise self.wrong(f"{self._shown} is not a mapping of names to values")
         found: dict[str, Value] = {}
         for key, one in self._node.value:
             name = Value(key, self.file, self.path).text()
@@ -68,7 +68,7 @@ class Value:
         for name, one in found.items():
             if name not in names:
                 near = near_names(name, names)
-                hint = f"did you mean {' or '.join(near)}?" if near else f"known here: {', '.join(names)}"
+                hint = f"did you mean {' or '.join(near)}?" if near else f"valid fields: {', '.join(names)}"
                 raise one.wrong("there is no such field", hint)
         for name in required:
             if name not in found:
@@ -84,7 +84,7 @@ class Value:
     def text(self) -> str:
         """A scalar as it is written; not null, not empty."""
         if self._node.id != "scalar" or self.is_null or not self._node.value:
-            raise self.wrong(f"a text was expected, not {self._shown}")
+            raise self.wrong(f"a string was expected, not {self._shown}")
         return str(self._node.value)
 
     def value_text(self) -> str:
@@ -93,7 +93,7 @@ class Value:
             return str(self._node.value)
         if self.is_null:
             raise self.wrong("a value is missing", "leave the name out, or write '' for an empty value")
-        raise self.wrong("a setting has one value", "lists are written as one text, with commas: 'compact,delete'")
+        raise self.wrong("a setting has one value", "write a list as one comma-separated string: 'compact,delete'")
 
     def texts(self) -> list[str]:
         """A list of texts; a single one may stand for a list of one."""

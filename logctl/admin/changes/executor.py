@@ -275,7 +275,9 @@ def execute(
         _refuse_stale(plan, now)
         left = Remaining(tuple(range(len(plan.steps))))
     elif remaining(plan, left.done, now) != left:
-        raise StalePlan("the cluster has changed since this was shown", "look at it again, and repeat the command")
+        raise StalePlan(
+            "the cluster has changed since the preview", "check the cluster's current state, and repeat the command"
+        )
     return _Run(plan, left, cluster, deadline, recorder or NullRecorder()).events()
 
 
@@ -358,7 +360,7 @@ class _Run:
         while sentences := self._findings(step):
             if self._halt is None and (first or self._deadline.expired):
                 told_why = f"not begun: {step.sentence}, because {'; '.join(sentences)}"
-                self._halt = Declined(told_why, "see `logctl cluster health`, and go on when the cluster is well")
+                self._halt = Declined(told_why, "resume when `logctl cluster health` no longer reports the problem")
             if self._halt is not None:
                 return
             if not told:
@@ -369,7 +371,7 @@ class _Run:
 
     def _refuse_when_cancelled(self) -> None:
         if self._deadline.cancelled:
-            raise Cancelled("cancelled", "see `logctl audit list`: it can be resumed or undone")
+            raise Cancelled("cancelled", "run `logctl audit list` to find the change, then resume or undo it")
 
     def _findings(self, step: Step) -> tuple[str, ...]:
         """What the checks that the step names find; a cluster that cannot be looked at ends the run."""
@@ -386,12 +388,12 @@ class _Run:
     def _obstacle(self, step: Step) -> LogctlError | None:
         """Why the step is not begun; None when it may be."""
         if self._halt is None and self._deadline.expired and (self._accepted or self._failed or self._doubtful):
-            self._halt = DeadlineExceeded(f"the {self._deadline.timeout_s:g} s for the change are over")
+            self._halt = DeadlineExceeded(f"the change timed out after {self._deadline.timeout_s:g} s")
         if self._halt is not None:
             return self._halt
         before = self._doubtful.union(self._failed)
         if before.intersection(about(self._plan, step)):
-            return OperationFailed("an earlier step for it was not completed")
+            return OperationFailed("an earlier step for the same resource was not completed")
         if before and step.risk is Risk.DISRUPTIVE:
             return OperationFailed("an earlier step failed, and this one would disturb the cluster")
         return None
@@ -490,7 +492,7 @@ class _Run:
         sentences = [_with_name(resource, error) for resource, error in failed.items()]
         if isinstance(self._halt, DeadlineExceeded):
             told = f"{self._halt.message}: {len(failed)} of {changes} were not done"
-            raise DeadlineExceeded(told, "allow more with --timeout")
+            raise DeadlineExceeded(told, "raise --timeout to allow more time")
         if len(failed) == changes:
             kinds = {type(error) for error in errors}
             kind = kinds.pop() if len(kinds) == 1 else OperationFailed
@@ -517,7 +519,7 @@ def _outcome_of(error: LogctlError) -> str:
     return "unknown" if isinstance(error, DeadlineExceeded) else "failed"
 
 
-_UNSEEN: Final = OperationFailed("the cluster could not be looked at")
+_UNSEEN: Final = OperationFailed("the cluster's state could not be read")
 
 _LOOK: Final = {
     "topic": "topic describe",
@@ -547,6 +549,6 @@ def _not_seen(changes: Sequence[Change], deadline: Deadline) -> DeadlineExceeded
     names = ", ".join(str(change.resource) for change in changes[:5])
     look = _LOOK.get(changes[0].resource.kind, "config list")
     return DeadlineExceeded(
-        f"accepted, but not yet seen after {deadline.timeout_s:g} s: {names}",
-        f"it may still be under way: check with `logctl {look}`, or allow more with --timeout",
+        f"the change was accepted, but not verified after {deadline.timeout_s:g} s: {names}",
+        f"the change may still be in progress: check with `logctl {look}`, or raise --timeout",
     )

@@ -72,14 +72,14 @@ def rule(plan: Plan, facts: Facts) -> Ruling:
     if facts.level == TYPE_NAME and risky:
         if facts.interactive:
             return Ruling(GuardVerdict.ASK_NAME, name=name)
-        sentence = f"cannot {plan.title} unless its name is given, which -y does not do here"
+        sentence = f"cannot {plan.title} without confirmation by name; -y is not enough here"
         return Ruling(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", f"add --confirm {name}")
     if facts.yes or (facts.level == NONE and not risky):
         return Ruling(GuardVerdict.GO)
     if facts.interactive:
         return Ruling(GuardVerdict.ASK)
-    sentence = f"cannot {plan.title} without a confirmation, and no terminal to ask at"
-    return Ruling(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", "add -y to go ahead")
+    sentence = f"cannot {plan.title} without a confirmation, and there is no terminal for the prompt"
+    return Ruling(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", "add -y to confirm")
 
 
 def name_of(plan: Plan, context: str | None) -> str:
@@ -97,17 +97,17 @@ def _short(resource: Resource) -> str:
 def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
     if facts.read_only:
         sentence = f"cannot {plan.title}: LOGCTL_READ_ONLY=1 refuses every change"
-        return Ruling(GuardVerdict.REFUSE, sentence, "unset it to change anything")
+        return Ruling(GuardVerdict.REFUSE, sentence, "unset LOGCTL_READ_ONLY to allow changes")
     expected, found = facts.expected_cluster_id, plan.cluster_id
     if expected is not None and found != expected:
-        here = found or "one without an id"
+        here = found or "a cluster without an id"
         return Ruling(
             GuardVerdict.REFUSE,
             f"cannot {plan.title}: {_context(facts)} expects cluster {expected}, and this is {here}",
-            "look where its addresses lead: `logctl cluster info`; nothing is changed on another cluster than expected",
+            "run `logctl cluster info` to check which cluster the context's addresses reach",
         )
     if facts.level not in (NONE, CONFIRM, TYPE_NAME):
-        known = "" if facts.level == READ_ONLY else f" (its guard {facts.level!r} is none that logctl knows)"
+        known = "" if facts.level == READ_ONLY else f" (its guard {facts.level!r} is unknown to logctl)"
         return Ruling(
             GuardVerdict.REFUSE,
             f"cannot {plan.title}: {_context(facts)} is read-only{known}",
@@ -117,7 +117,7 @@ def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
 
 
 def _wrong_name(plan: Plan, given: str, name: str) -> Ruling:
-    return Ruling(GuardVerdict.REFUSE, f"cannot {plan.title}: --confirm {given} was given, and the name is {name}")
+    return Ruling(GuardVerdict.REFUSE, f"cannot {plan.title}: --confirm {given} does not match the name {name}")
 
 
 def _context(facts: Facts) -> str:

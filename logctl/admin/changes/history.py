@@ -97,13 +97,13 @@ class JournalledPlan:
         was taken back already."""
         if self.running:
             raise Declined(
-                f"{self.plan_id} cannot be {verb}: process {self.pid} of {self.by} carries it out",
-                "wait for its end, or end that process",
+                f"{self.plan_id} cannot be {verb}: process {self.pid} of {self.by} is still running the plan",
+                "wait for that process to finish, or stop it",
             )
         if self.undone_by is not None and self.undone_whole:
             raise Declined(
                 f"{self.plan_id} cannot be {verb}: it was undone by {self.undone_by}",
-                f"take that back with `logctl audit undo {self.undone_by}`, where there is a way",
+                f"to revert the undo, if possible, run `logctl audit undo {self.undone_by}`",
             )
 
     # -- one entry after the other -----------------------------------------------------------------------------------
@@ -162,7 +162,7 @@ class History(NamedTuple):
             return found[0]
         if found:
             ids = ", ".join(one.plan_id for one in found[:5])
-            raise UsageError(f"{wanted!r} begins several ids: {ids}", "give more of it")
+            raise UsageError(f"{wanted!r} matches several plan ids: {ids}", "give more characters of the id")
         raise UsageError(f"the journal has no plan {wanted!r}", "see `logctl audit list`")
 
 

@@ -17,8 +17,8 @@ UNNAMED: Final = "no plan was named"
 
 
 class ListedPlan(TypedDict):
-    name: Annotated[str, "the plan's id; later ones sort after earlier ones"]
-    at: Annotated[str, "when it was planned: ISO 8601, UTC"]
+    name: Annotated[str, "id of the plan; ids sort by time"]
+    at: Annotated[str, "when the change was planned: ISO 8601, UTC"]
     state: Annotated[
         str,
         "done, partly done, failed, unknown, interrupted, handed over (the cluster does the rest), running, undone or "
@@ -27,35 +27,35 @@ class ListedPlan(TypedDict):
     by: Annotated[str, "user@host"]
     command: str
     title: str
-    context: Annotated[str | None, "the context it was made in; null without one"]
-    bootstrap: Annotated[str, "the addresses it was made with"]
+    context: Annotated[str | None, "context of the change; null if no context was used"]
+    bootstrap: Annotated[str, "bootstrap addresses used for the change"]
     cluster_id: str | None
-    undoes: Annotated[str | None, "the id of the plan that this one takes back"]
-    undone_by: Annotated[str | None, "the id of the plan that took this one back"]
+    undoes: Annotated[str | None, "id of the plan that this plan undoes"]
+    undone_by: Annotated[str | None, "id of the plan that undid this plan"]
 
 
 class ShownStep(TypedDict):
     step: Annotated[int, "from 1"]
-    state: Annotated[str, "not begun, begun (no answer was written down), done, partly done, failed or unknown"]
+    state: Annotated[str, "not begun, begun (no answer was recorded), done, partly done, failed or unknown"]
     risk: str
     sentence: str
-    undo: Annotated[str | None, "how it is taken back; null where there is no way back"]
+    undo: Annotated[str | None, "how the step is undone; null if the step cannot be undone"]
     errors: list[str]
 
 
 class ShownChange(TypedDict):
     kind: str
     name: str
-    before: Annotated[dict[str, Any] | None, "what was there; null: nothing"]
-    after: Annotated[dict[str, Any] | None, "what was wanted; null: nothing"]
-    seen: Annotated[dict[str, Any] | None, "what was seen when it was verified"]
+    before: Annotated[dict[str, Any] | None, "state of the resource before the change; null if absent"]
+    after: Annotated[dict[str, Any] | None, "target state of the resource; null if absent"]
+    seen: Annotated[dict[str, Any] | None, "state of the resource when the change was verified"]
     verified: bool
 
 
 class ShownPlan(ListedPlan):
-    pid: Annotated[int, "of the process that began it"]
-    error: Annotated[str, "how it failed; empty when it did not"]
-    changed_at: Annotated[str, "when something of it was last written down: ISO 8601, UTC"]
+    pid: Annotated[int, "id of the process that started the change"]
+    error: Annotated[str, "error message; empty if the change did not fail"]
+    changed_at: Annotated[str, "time of the plan's latest journal entry: ISO 8601, UTC"]
     resumed_by: Annotated[list[str], "user@host of each later run"]
     warnings: list[str]
     changes: list[ShownChange]
@@ -63,8 +63,8 @@ class ShownPlan(ListedPlan):
 
 
 class OfJournal(TypedDict):
-    journal: Annotated[str, "the file"]
-    damaged_lines: Annotated[int, "lines of it that cannot be read, which is what a crash leaves"]
+    journal: Annotated[str, "path of the journal file"]
+    damaged_lines: Annotated[int, "number of unreadable journal lines, which a crash can leave"]
 
 
 LISTED = Listing(

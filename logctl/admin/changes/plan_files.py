@@ -18,7 +18,7 @@ from logctl.files import json_text, yaml_text
 from logctl.files.json_text import as_written
 from logctl.security.secrets import HIDDEN
 
-_HINT: Final = "write one with --dry-run -o json"
+_HINT: Final = "write a plan with --dry-run -o json"
 
 
 def read_plan(text: str, where: str) -> Plan:
@@ -33,9 +33,9 @@ def plan_from(document: object, where: str) -> Plan:
     node = _Node(document, where)
     version = node.mapping().get("logctl_plan")
     if version is None:
-        node.refuse("this is not a plan: it has no logctl_plan")
+        node.refuse("the file is not a plan: the field logctl_plan is missing")
     if version != PLAN_VERSION:
-        node.refuse(f"logctl_plan: {version!r} is a format that this logctl does not read; it reads {PLAN_VERSION}")
+        node.refuse(f"logctl_plan: format {version!r} is not supported; this logctl reads format {PLAN_VERSION}")
     node.only("logctl_plan title cluster_id changes steps notes warnings wants summary command")
     return Plan(
         title=node["title"].text(),
@@ -81,13 +81,13 @@ class _Node:
 
     def mapping(self) -> Mapping[str, Any]:
         if not isinstance(self.value, Mapping):
-            self.refuse(f"{_shown(self.value)} is not an object of named fields")
+            self.refuse(f"{_shown(self.value)} is not a JSON object")
         return self.value
 
     def only(self, names: str) -> None:
         for name in self.mapping():
             if name not in names.split():
-                self.refuse(f"there is no field {name!r} here; there are {', '.join(names.split())}")
+                self.refuse(f"there is no field {name!r} here; valid fields: {', '.join(names.split())}")
 
     def each(self) -> list[_Node]:
         if self.value is None:
@@ -98,7 +98,7 @@ class _Node:
 
     def text(self) -> str:
         if not isinstance(self.value, str) or not self.value:
-            self.refuse("a text was expected" + ("" if self.value is None else f", not {_shown(self.value)}"))
+            self.refuse("a string was expected" + ("" if self.value is None else f", not {_shown(self.value)}"))
         return self.value
 
     def text_or_none(self) -> str | None:
@@ -194,7 +194,7 @@ def _wants(node: _Node) -> Wants:
     node.only("topics configs settings looks")
     topics = None if "topics" in node.mapping() and node["topics"].value is None else node["topics"].texts()
     settings = [_known(one, _is_entity, "has no settings") for one in node["settings"].each()]
-    looks = [_known(one, OBSERVERS.__contains__, "cannot be looked at") for one in node["looks"].each()]
+    looks = [_known(one, OBSERVERS.__contains__, "cannot be inspected") for one in node["looks"].each()]
     return Wants(topics, node["configs"].flag(), False, tuple(Entity(*one) for one in settings), tuple(looks))
 
 

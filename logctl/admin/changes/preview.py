@@ -57,7 +57,7 @@ def step_line(step: Step) -> str:
     gates = f" (once {' and '.join(step.gates)} find nothing)" if step.gates else ""
     if step.risk is Risk.SAFE:
         return step.sentence + gates
-    way_back = "" if step.undo is not None else ", no way back"
+    way_back = "" if step.undo is not None else ", cannot be undone"
     return f"{step.sentence}{gates} [{step.risk.name.lower()}{way_back}]"
 
 

@@ -127,7 +127,7 @@ def change(
 def changes_of(noun: str) -> dict[str, RegisteredChange]:
     """The changes of a noun, by verb. Raises UsageError for a noun without any."""
     if noun not in NOUNS:
-        raise UsageError(f"there is no change of a {noun}", _near(noun, NOUNS))
+        raise UsageError(f"there are no changes for the noun {noun}", _near(noun, NOUNS))
     module = import_module(f"logctl.admin.catalogue.{noun}")
     return {one.verb: one for one in vars(module).values() if isinstance(one, RegisteredChange)}
 
@@ -150,4 +150,4 @@ def _near(name: str, known: Mapping[str, Any] | tuple[str, ...]) -> str:
     from difflib import get_close_matches
 
     near = get_close_matches(name, known, 1)
-    return f"did you mean {near[0]}?" if near else f"there are {', '.join(known)}"
+    return f"did you mean {near[0]}?" if near else f"choose from: {', '.join(known)}"

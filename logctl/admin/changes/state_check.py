@@ -114,17 +114,17 @@ def standings(plan: Plan, snapshot: Snapshot) -> dict[Resource, ChangeState]:
 def stale(moved: Iterable[tuple[Change, State]], types: Types = MappingProxyType({})) -> StalePlan:
     """The refusal for changes that no longer stand as they were seen, with both sides of each difference."""
     sentences = [
-        f"{change.resource} is no longer as it was when this was planned: {_told(change.before, seen, types)}"
+        f"{change.resource} has changed since the plan was made: {_told(change.before, seen, types)}"
         for change, seen in moved
     ]
-    return StalePlan("; ".join(sentences), "look at it again, and repeat the command")
+    return StalePlan("; ".join(sentences), "check the cluster's current state, and repeat the command")
 
 
 def _told(before: State, seen: State, types: Types) -> str:
     if before is None:
-        return "it did not exist, and now it does"
+        return "the resource has been created"
     if seen is None:
-        return "it has gone"
+        return "the resource no longer exists"
     was, now = flat(before), flat(seen)
     return ", ".join(
         f"{key} was {_shown(value)} and is {_shown(now.get(key))}"
@@ -178,5 +178,6 @@ def refuse_other_cluster(planned: str | None, found: str | None, whose: str) -> 
     """Raises UsageError when a plan was made for another cluster than the one that answers."""
     if planned is not None and found is not None and planned != found:
         raise UsageError(
-            f"{whose} was made for cluster {planned}, and this is {found}", "name the cluster it is for with -b or -C"
+            f"{whose} was made for cluster {planned}, but the connected cluster is {found}",
+            "select the plan's cluster with -b or -C",
         )

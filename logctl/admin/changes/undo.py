@@ -52,8 +52,8 @@ class TakeBack(NamedTuple):
             f"undo {self.record.plan_id}: {plan.title}",
             tuple(_turned_round(one, state_of(snapshot, one.resource), self.record) for one in changes),
             tuple(_way_back(plan, step) for step in kept),
-            () if steps else (f"nothing of {self.record.plan_id} is there to undo",),
-            tuple(f"this stays as it is: {reason}" for reason in reasons),
+            () if steps else (f"plan {self.record.plan_id} has nothing to undo",),
+            tuple(f"not undone: {reason}" for reason in reasons),
             plan.cluster_id if plan.wants.needs_no_broker else snapshot.cluster_id,
             plan.wants,
         )
@@ -104,11 +104,11 @@ def _nodes_needed(undo: Undo) -> set[int]:
 def _no_way_back(step: Step, gone: set[int]) -> str:
     """Why the step cannot be taken back, when the nodes `gone` have left the cluster; empty when it can."""
     if step.undo is None:
-        return "there is no way back"
+        return "the step is irreversible"
     if missing := sorted(gone & _nodes_needed(step.undo)):
         return f"node {', '.join(map(str, missing))} has left the cluster"
     is_lost = secrets_missing(concealed(step.undo.arguments))
-    return "the value that was there is a secret, which is not kept" if is_lost else ""
+    return "the previous value is a secret, which is not kept" if is_lost else ""
 
 
 def _way_back(plan: Plan, step: Step) -> Step:

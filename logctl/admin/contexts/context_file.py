@@ -71,7 +71,7 @@ class _Reader:
         for name, (key, value) in self._mapping(node, what).items():
             expected = inventory.check_node_name(name)
             if expected:
-                raise self._wrong(key, f"{what}: {name!r} cannot be the name of a node", f"{expected} make one")
+                raise self._wrong(key, f"{what}: {name!r} cannot be the name of a node", f"use only {expected}")
             found[name] = {} if _is_empty(value) else self._machine(value, f"{what}.{name}")
         return found
 
@@ -88,7 +88,7 @@ class _Reader:
             for text in texts:
                 expected = inventory.FIELDS[field](text)
                 if expected:
-                    raise self._wrong(value, f"{what}.{field} is {expected}, not {text!r}")
+                    raise self._wrong(value, f"{what}.{field} must be {expected}, not {text!r}")
             values[field] = texts if field == "directories" else texts[0]
         return values
 
@@ -96,13 +96,13 @@ class _Reader:
         text = self._text(node, f"{name}.{field}")
         choices = self._fields[field]
         if choices and text and text not in choices:
-            raise self._wrong(node, f"{name}.{field} is one of {', '.join(choices)}, not {text}")
+            raise self._wrong(node, f"{name}.{field} must be one of {', '.join(choices)}, not {text}")
         return text
 
     def _mapping(self, node: yaml.Node, what: str) -> dict[str, tuple[yaml.Node, yaml.Node]]:
         """Key -> its node and its value's."""
         if not isinstance(node, yaml.MappingNode):
-            raise self._wrong(node, f"{what} must hold fields, each with a value")
+            raise self._wrong(node, f"{what} must be a mapping of fields to values")
         found: dict[str, tuple[yaml.Node, yaml.Node]] = {}
         for key, value in node.value:
             name = self._text(key, what)
@@ -113,7 +113,7 @@ class _Reader:
 
     def _text(self, node: yaml.Node, what: str) -> str:
         if not isinstance(node, yaml.ScalarNode):
-            raise self._wrong(node, f"{what} must be one value")
+            raise self._wrong(node, f"{what} must be a single value")
         return str(node.value)
 
     def _known(self, fields: dict[str, tuple[yaml.Node, yaml.Node]], known: tuple[str, ...], what: str) -> None:
@@ -122,7 +122,7 @@ class _Reader:
         for name, (key, _) in fields.items():
             if name not in known:
                 near = get_close_matches(name, known, 1)
-                hint = f"did you mean {near[0]}?" if near else f"there are {', '.join(known)}"
+                hint = f"did you mean {near[0]}?" if near else f"choose from: {', '.join(known)}"
                 raise self._wrong(key, f"{what} has no field {name}", hint)
 
     def _wrong(self, node: yaml.Node, sentence: str, hint: str = "") -> UsageError:

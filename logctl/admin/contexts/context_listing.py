@@ -13,10 +13,12 @@ if TYPE_CHECKING:
 
 class ListedContext(TypedDict):
     name: str
-    current: Annotated[bool, "taken when no cluster is named"]
-    bootstrap_servers: Annotated[str | None, "addresses with commas; null where the properties name them"]
-    cluster_id: Annotated[str | None, "the cluster it was made for; null: any"]
-    guard: Annotated[str, "what a change asks for: none, confirm, type-name or read-only"]
+    current: Annotated[bool, "whether this context is used when no cluster is given"]
+    bootstrap_servers: Annotated[
+        str | None, "comma-separated bootstrap addresses; null if the client properties set them"
+    ]
+    cluster_id: Annotated[str | None, "the expected cluster id; null if any cluster is accepted"]
+    guard: Annotated[str, "confirmation that changes require: none, confirm, type-name or read-only"]
     colour: str | None
 
 

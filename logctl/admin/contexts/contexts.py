@@ -80,14 +80,14 @@ def made(
 
     for field, value in (("guard", guard), ("colour", colour)):
         if value is not None and value not in _KNOWN[field]:
-            raise UsageError(f"--{field} is one of {', '.join(_KNOWN[field])}, not {value}")
+            raise UsageError(f"--{field} must be one of {', '.join(_KNOWN[field])}, not {value}")
     properties = {given.name: anchored(given.name, given.value) for given in from_flags(pairs)}
     named = [bootstrap_servers, properties.get("bootstrap.servers"), properties.get("metadata.broker.list")]
     if command_config is not None:
         command_config = os.path.abspath(os.path.expanduser(command_config))
         named += [given.value for given in from_file(command_config)[0] if given.name == "bootstrap.servers"]
     if not any(named):
-        raise UsageError(f"no address was given for {name}", "give it as -b HOST:PORT")
+        raise UsageError(f"no address was given for {name}", "give the address as -b HOST:PORT")
     if bootstrap_servers:
         parse_addresses(bootstrap_servers)
     return Context(check_name(name), bootstrap_servers, properties, command_config, cluster_id, colour, guard)
@@ -134,7 +134,7 @@ def there_are_some() -> bool:
 def check_name(name: str) -> str:
     """Raises UsageError for what cannot be the name of a context."""
     if not _NAME.fullmatch(name):
-        raise UsageError(f"{name!r} cannot be the name of a context", "letters, digits, '.', '_' and '-' make one")
+        raise UsageError(f"{name!r} cannot be the name of a context", "use only letters, digits, '.', '_' and '-'")
     return name
 
 
@@ -166,9 +166,11 @@ def load() -> Contexts:
 
 def _refuse_shared(contexts: Contexts, place: Path, mode: int) -> None:
     if mode & 0o022:
-        raise UsageError(f"others than you may write {place}, and so decide what is changed where", _chmod(place))
+        raise UsageError(
+            f"other users can write {place}, and so could redirect your commands to another cluster", _chmod(place)
+        )
     if mode & 0o044 and any(_holds_secret(context) for context in contexts.contexts.values()):
-        raise UsageError(f"{place} holds a secret, and others than you may read it", _chmod(place))
+        raise UsageError(f"{place} holds a secret, and other users can read the file", _chmod(place))
 
 
 def _holds_secret(context: Context) -> bool:

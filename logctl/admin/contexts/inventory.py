@@ -80,7 +80,7 @@ def _port(text: str) -> str:
 
 
 def _node_id(text: str) -> str:
-    return "" if text.isascii() and text.isdigit() and int(text) < 2**31 else "the id of a node, a number from 0"
+    return "" if text.isascii() and text.isdigit() and int(text) < 2**31 else "a node id of 0 or more"
 
 
 def _one_of(names: Sequence[str]) -> Callable[[str], str]:
@@ -107,7 +107,7 @@ FIELDS: Final[Mapping[str, Callable[[str], str]]] = {
     "directories": _absolute,
     "log": _absolute,
     "node_id": _node_id,
-    "home": _like(re.compile(r"(/[\w.+-]+)+"), "a path from / on, without blanks"),
+    "home": _like(re.compile(r"(/[\w.+-]+)+"), "an absolute path without spaces"),
 }
 """Field -> a function that returns what was expected, empty for a value that is right. `directories` is a list."""
 
@@ -155,7 +155,9 @@ def jump_host(text: str, hosts: Mapping[str, RemoteHost]) -> RemoteHost:
     before, _, last = text.rpartition(",")
     named = _JUMP.fullmatch(last.strip())
     if named is None:
-        raise UsageError(f"{text!r} names no jump host", "it is [USER@]HOST[:PORT] in ~/.ssh/config")
+        raise UsageError(
+            f"{text!r} is not a valid jump host", "write the jump host as [USER@]HOST[:PORT] in ~/.ssh/config"
+        )
     found = ssh_host(named[2].strip("[]"))
     port = int(named[3] or found.port or SSH_PORT)
     jump = before or found.jump
@@ -169,11 +171,11 @@ def inventory(name: str | None) -> tuple[Context, dict[str, RemoteHost]]:
     contexts = load()
     chosen = name or contexts.current
     if not chosen:
-        raise UsageError("no context was named, and there is no current one", "name one with -C")
+        raise UsageError("no context was named, and there is no current one", "select a context with -C")
     context = contexts.named(chosen)
     hosts = hosts_of(context)
     if not hosts:
-        hint = f"add `nodes:` to it in {path()}; docs/remote.md has an example"
+        hint = f"add `nodes:` to the context in {path()}; docs/remote.md has an example"
         raise UsageError(f"context {chosen} lists no machines", hint)
     return context, hosts
 
@@ -189,7 +191,7 @@ def select(hosts: Mapping[str, RemoteHost], names: Sequence[str]) -> list[str]:
         known = name if name in hosts else by_id.get(name)
         if known is None:
             near = get_close_matches(name, hosts, 1)
-            hint = f"did you mean {near[0]}?" if near else f"there are {', '.join(hosts)}"
+            hint = f"did you mean {near[0]}?" if near else f"known nodes: {', '.join(hosts)}"
             raise UsageError(f"the inventory has no node {name}", hint)
         found[known] = None
     return list(found)

@@ -57,7 +57,9 @@ class _LoginProperties:
         is_kerberos = module == "Krb5LoginModule" or "sasl.kerberos.service.name" in values
         self.mechanism = check_mechanism(values.text("sasl.mechanism") or ("GSSAPI" if is_kerberos else None))
         if module and self.mechanism not in _MODULES.get(module, ()):
-            raise UsageError(f"{values[_JAAS].origin}: {_JAAS} names {module}, which is not for {self.mechanism}")
+            raise UsageError(
+                f"{values[_JAAS].origin}: {_JAAS} names {module}, which is not a login module for {self.mechanism}"
+            )
 
     def text(self, name: str, option: str = "") -> str:
         if self._is_in_module(name, option):
@@ -88,7 +90,7 @@ def _module_in_file(values: MergedProperties) -> jaas.Jaas:
 def _password(given: _LoginProperties) -> SaslLogin:
     user, password = given.text("sasl.username", "username"), given.secret("sasl.password", "password")
     if not user:
-        raise UsageError(f"{given.mechanism} needs a name to log in with", f"set sasl.username, or {_JAAS}")
+        raise UsageError(f"{given.mechanism} needs a user name", f"set sasl.username, or {_JAAS}")
     if password is None:
         try:
             password = Secret(given.ask(f"password of {user}"))
@@ -133,7 +135,7 @@ def _token_source(given: _LoginProperties) -> TokenSource:
     command = given.values[_TOKEN_COMMAND]
     if command.is_from_file:
         raise UsageError(
-            f"{command.origin}: a properties file may not name a command, because such files are passed around",
+            f"{command.origin}: a properties file may not name a command, because such files are often shared",
             f"give {_TOKEN_COMMAND} with -X, or in a context",
         )
     return from_command(given.text(_TOKEN_COMMAND))

@@ -97,7 +97,7 @@ def _flag(pair: str) -> Given:
     if is_secret(name) and not _refers(name, value):
         raise UsageError(
             f"-X {name}: a secret on the command line can be seen by every user of this machine",
-            f"say where it is: {secret_sources.WAYS}; or put it into a file for --command-config",
+            f"give the secret's source ({secret_sources.WAYS}), or put the secret in a --command-config file",
         )
     return Given(name, value, "-X")
 
@@ -115,11 +115,11 @@ def _refers(name: str, value: str) -> bool:
 
 def _check_flag(name: str) -> None:
     if name.endswith("timeout.ms"):
-        raise UsageError(f"-X {name}: there is one timeout, for everything a command does", "give it as --timeout")
+        raise UsageError(f"-X {name}: logctl has one timeout for the whole command", "use --timeout instead")
     if name in KNOWN_ELSEWHERE:
-        raise UsageError(f"-X {name}: this property of other clients changes nothing in logctl")
+        raise UsageError(f"-X {name}: this client property has no effect in logctl")
     if name not in USED:
-        raise UsageError(f"-X {name}: this is not a client property logctl knows", _guess(name))
+        raise UsageError(f"-X {name}: unknown client property", _guess(name))
 
 
 def from_file(path: str) -> tuple[list[Given], list[str]]:
@@ -130,7 +130,7 @@ def from_file(path: str) -> tuple[list[Given], list[str]]:
     given = [Given(name, value, f"{path}, line {line}", is_from_file=True) for name, value, line in pairs]
     warnings = unknown_names(given) if given else [f"there is no property in {path}"]
     if any(holds_secret(one.name, one.value) for one in given) and _is_open(path):
-        warnings.append(f"{path} holds a secret, and others than its owner can read it; run: chmod 600 {path}")
+        warnings.append(f"{path} holds a secret, and other users can read the file; run: chmod 600 {path}")
     return given, warnings
 
 
@@ -179,7 +179,8 @@ def anchored(name: str, value: str) -> str:
 def relative_paths(given: Iterable[Given]) -> list[str]:
     """Sentences about files that are found from one folder only."""
     return [
-        f"{one.origin}: {one.name}={one.value} is looked for in the folder where a command runs; write the whole path"
+        f"{one.origin}: {one.name}={one.value} is relative to the working directory of each command; use an absolute "
+        "path"
         for one in given
         if one.name.endswith(_OF_FILES) and one.value and not one.value.startswith(("/", "~", "${"))
     ]
@@ -199,7 +200,7 @@ def parse_properties(pairs: Iterable[str]) -> ClientProperties:
 
 
 def _refuse_prompt(purpose: str) -> str:
-    raise UsageError(f"{purpose}: it cannot be asked for here")
+    raise UsageError(f"{purpose}: cannot prompt for the secret here")
 
 
 def assemble(
@@ -230,7 +231,7 @@ def _protocol(values: MergedProperties, addresses: str) -> tuple[str, list[str]]
     protocol = (values.text("security.protocol") or "").upper()
     if protocol and protocol not in PROTOCOLS:
         origin = values["security.protocol"].origin
-        raise UsageError(f"{origin}: security.protocol is one of {', '.join(PROTOCOLS)}, not {protocol}")
+        raise UsageError(f"{origin}: security.protocol must be one of {', '.join(PROTOCOLS)}, not {protocol}")
     if protocol and in_front not in ("", protocol):
         return protocol, [f"the address begins with {in_front}, but security.protocol is {protocol}, which is used"]
     return protocol or in_front or "PLAINTEXT", []
@@ -260,7 +261,7 @@ def _tls(values: MergedProperties, ask: Ask) -> tuple[TlsSettings, list[str]]:
 def _checks(values: MergedProperties) -> tuple[bool, bool]:
     algorithm = values.text("ssl.endpoint.identification.algorithm")
     if algorithm is not None and algorithm.lower() not in ("", "none", "https"):
-        raise UsageError(f"ssl.endpoint.identification.algorithm is https or empty, not {algorithm}")
+        raise UsageError(f"ssl.endpoint.identification.algorithm must be https or empty, not {algorithm}")
     verification = (values.text("enable.ssl.certificate.verification") or "true").lower()
     return algorithm is None or algorithm.lower() == "https", verification != "false"
 
@@ -269,7 +270,7 @@ def _tls_warnings(settings: TlsSettings) -> list[str]:
     if not settings.check_certificate:
         return ["certificates are not checked: anyone between here and the broker can read and change the traffic"]
     if not settings.check_host_name:
-        return ["host names of certificates are not checked: any trusted certificate passes for that of any broker"]
+        return ["host names of certificates are not checked: any trusted certificate is accepted for any broker"]
     return []
 
 

@@ -62,7 +62,9 @@ def _parsed(path: Path, stamp: int) -> paramiko.SSHConfig:
     try:
         return SSHConfig.from_text("\n".join(_lines(path, "Host *", _DEEPEST)))
     except (OSError, UnicodeDecodeError, ConfigParseError) as error:
-        raise UsageError(f"{_FILE} cannot be read: {error}", "`ssh -G HOST` shows what ssh makes of it") from None
+        raise UsageError(
+            f"{_FILE} cannot be read: {error}", "run `ssh -G HOST` to check the SSH configuration"
+        ) from None
 
 
 def _lines(path: Path, section: str, depth: int) -> Iterator[str]:

@@ -51,7 +51,7 @@ class Approach(NamedTuple):
 
 def refuse_to_ask(purpose: str) -> NoReturn:
     """For work without an operator, such as completion. Raises UsageError."""
-    raise UsageError(f"{purpose}: it cannot be asked for here")
+    raise UsageError(f"{purpose}: cannot prompt for the secret here")
 
 
 def approach(target: ClusterTarget, ask: Ask = refuse_to_ask) -> Approach:
@@ -104,7 +104,9 @@ def _addresses(known: ClientProperties, context: Context | None) -> list[Address
     if known.bootstrap_servers:
         return parse_addresses(known.bootstrap_servers)
     if context is not None:
-        raise UsageError(f"context {context.name} names no address", "give it one, or add -b HOST:PORT")
+        raise UsageError(
+            f"context {context.name} names no address", "add an address to the context, or give -b HOST:PORT"
+        )
     return [_local()]
 
 
@@ -115,6 +117,6 @@ def _local() -> Address:
     if found is None:
         raise UsageError(
             "no cluster was named, and no local node is running",
-            "start one with `logctl up`, or name a cluster with -b HOST:PORT or -C CONTEXT",
+            "start a node with `logctl up`, or name a cluster with -b HOST:PORT or -C CONTEXT",
         )
     return Address(*found)

@@ -28,7 +28,10 @@ _PLAIN: Final = {str: "string", int: "integer", float: "number", bool: "boolean"
 _ERROR: Final = {
     "type": "object",
     "properties": {
-        "name": {"type": "string", "description": "what could not be read: a topic, a group, `broker N`, ..."},
+        "name": {
+            "type": "string",
+            "description": "the resource that could not be read: a topic, a group, `broker N`, ...",
+        },
         "error": {"type": "string", "description": "Kafka's name of the error; empty when no broker gave one"},
         "message": {"type": "string"},
         "hint": {"type": "string"},
@@ -44,7 +47,10 @@ def schema_of(listing: Listing) -> dict[str, Any]:
     properties = {
         **also,
         listing.noun: {"type": "array", "items": _schema(listing.item)},
-        "complete": {"type": "boolean", "description": "false when `errors` names what is missing"},
+        "complete": {
+            "type": "boolean",
+            "description": "false if the result is incomplete; `errors` lists the missing parts",
+        },
         "errors": {"type": "array", "items": _ERROR},
     }
     return {"$schema": DIALECT, "title": f"logctl: {listing.noun}", **_object(properties)}

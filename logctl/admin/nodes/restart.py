@@ -110,7 +110,8 @@ class RestartNodes(NamedTuple):
         if sentences and not self.blocking:
             raise Declined(
                 "; ".join(sentences),
-                "add replicas to the affected topics, or add --blocking to accept the interruption",
+                "add replicas to the affected topics, or add --blocking to accept the interruption "
+                "(playbook rolling-restart: -p blocking=true)",
             )
         ids = ", ".join(str(node.node_id) for node in self.nodes)
         title = f"restart node{'s' if len(self.nodes) > 1 else ''} {ids}"

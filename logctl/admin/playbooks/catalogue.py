@@ -20,7 +20,11 @@ def open_playbook(name: str) -> Playbook:
     known = {one.name: one for one in files()}
     if name not in known:
         near = get_close_matches(name, known, 1)
-        hint = f"did you mean {near[0]}?" if near else "`logctl playbook list` shows them; a file is named by its path"
+        hint = (
+            f"did you mean {near[0]}?"
+            if near
+            else "run `logctl playbook list` to list the playbooks, or give the path of a file"
+        )
         raise UsageError(f"there is no playbook {name!r}", hint)
     return read_file(known[name].path)
 

@@ -31,7 +31,7 @@ def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> Iterator[No
             holder = os.pread(file, 1000, 0).decode(errors="replace").strip() or "another process"
             raise Declined(
                 f"a playbook is running on this cluster already: {holder}",
-                "wait for its end; `logctl playbook history` shows it",
+                "wait for that run to finish; see `logctl playbook history`",
             ) from None
         os.truncate(file, 0)
         os.pwrite(file, owner.encode(), 0)

@@ -37,7 +37,7 @@ class Expression(NamedTuple):
         try:
             return _program(self.text).execute({name: facts[name] for name in self.names if name in facts})
         except (ArithmeticError, LookupError, RuntimeError, TypeError, ValueError) as error:
-            raise OperationFailed(f"{self.where}: `{self.text}` has no value: {_reason(error)}", _HINT) from None
+            raise OperationFailed(f"{self.where}: `{self.text}` cannot be evaluated: {_reason(error)}", _HINT) from None
 
     def truth(self, facts: Mapping[str, Any]) -> bool:
         """The same for a condition. Raises OperationFailed when it is neither true nor false."""
@@ -50,7 +50,7 @@ class Expression(NamedTuple):
 def expression(text: str, where: str = "") -> Expression:
     """Raises UsageError for a text that is no expression."""
     if len(text) > LONGEST:
-        raise UsageError(f"an expression has at most {LONGEST} characters, and this one has {len(text)}")
+        raise UsageError(f"an expression may have at most {LONGEST} characters, and this one has {len(text)}")
     try:
         names = _program(text).variables()
     except (RuntimeError, ValueError) as error:
@@ -79,7 +79,7 @@ def _cel() -> Any:
 
 def _syntax(said: str) -> str:
     found = _COLUMN.search(said)
-    return said.splitlines()[0] if found is None else f"at its character {found[2]}: {found[3]}"
+    return said.splitlines()[0] if found is None else f"at character {found[2]}: {found[3]}"
 
 
 def _reason(error: Exception) -> str:
@@ -145,7 +145,9 @@ def _end(text: str, begin: int) -> int:
             if depth == 0:
                 return at
             depth -= 1
-    raise UsageError(f"`{text}` has an expression without an end", "close it with }, or write $${ for the text ${")
+    raise UsageError(
+        f"`{text}` has an unclosed expression", "close the expression with }, or write $${ for the text ${"
+    )
 
 
 def filled(value: Any, facts: Mapping[str, Any]) -> Any:

@@ -23,7 +23,7 @@ from logctl.errors import Unreachable
 class ClusterFacts(TypedDict):
     id: str | None
     controller: Annotated[int, "id of the active controller; -1 without one"]
-    missing_brokers: Annotated[list[int], "those that hold replicas or are registered, and do not serve"]
+    missing_brokers: Annotated[list[int], "brokers that hold replicas or are registered, but are offline"]
     offline_partitions: Annotated[int, "partitions without a leader"]
     under_replicated: Annotated[int, "partitions with a replica that is not in sync"]
     under_min_isr: Annotated[int, "partitions that refuse writes with acks=all"]
@@ -33,37 +33,39 @@ class ClusterFacts(TypedDict):
 class BrokerFacts(TypedDict):
     id: int
     host: str
-    rack: Annotated[str | None, "null without one"]
-    controller: Annotated[bool, "is it the active controller?"]
-    leaders: Annotated[int, "partitions that it leads"]
-    replicas: Annotated[int, "partitions that it holds"]
-    disk_used: Annotated[float | None, "the fullest of its volumes, from 0 to 1; null where that is not reported"]
+    rack: Annotated[str | None, "broker id of the leader; null if the partition has no leader"]
+    controller: Annotated[bool, "whether the broker is the active controller"]
+    leaders: Annotated[int, "number of partitions that the broker leads"]
+    replicas: Annotated[int, "number of replicas on the broker"]
+    disk_used: Annotated[
+        float | None, "used fraction of the broker's fullest volume, from 0 to 1; null if not reported"
+    ]
 
 
 class TopicFacts(TypedDict):
     name: str
-    internal: Annotated[bool, "is it the cluster's own?"]
+    internal: Annotated[bool, "whether the topic is internal"]
     partitions: int
     replication_factor: int
-    size_bytes: Annotated[int, "of all its replicas"]
+    size_bytes: Annotated[int, "total size of all replicas of the topic"]
 
 
 class PartitionFacts(TypedDict):
     topic: str
     number: int
-    leader: Annotated[int | None, "null without one"]
-    replicas: Annotated[list[int], "brokers, the preferred leader first"]
+    leader: Annotated[int | None, "broker id of the leader; null if the partition has no leader"]
+    replicas: Annotated[list[int], "broker ids of the replicas, the preferred leader first"]
     isr: Annotated[list[int], "brokers that are in sync"]
 
 
 class GroupFacts(TypedDict):
     name: str
     type: Annotated[str, "classic, consumer, share or streams"]
-    state: Annotated[str, "Empty, Stable, ..."]
+    state: Annotated[str, "state of the group: Empty, Stable, ..."]
 
 
 class HealthFacts(TypedDict):
-    check: Annotated[str, "as `logctl cluster health` names it"]
+    check: Annotated[str, "name of the check in `logctl cluster health`"]
     severity: Annotated[str, "critical, warning or info"]
     subject: str
     sentence: str

@@ -16,7 +16,7 @@ from typing import Any, Final, NoReturn
 from logctl.errors import UsageError
 from logctl.files import yaml_text
 
-MANUAL: Final = "see `logctl playbook show` of a ready-made one, and docs/playbooks.md"
+MANUAL: Final = "see docs/playbooks.md, or run `logctl playbook show NAME` for an example"
 _LARGEST: Final = 1_000_000
 _DEEPEST: Final = 40
 _WHOLE: Final = re.compile(r"[-+]?(0|[1-9][0-9]{0,17})")
@@ -30,7 +30,7 @@ class InvalidPlaybook(UsageError):
 
     def __init__(self, faults: Sequence[UsageError]) -> None:
         first = faults[0]
-        more = f"; {len(faults) - 1} more: `logctl playbook lint` shows them" if len(faults) > 1 else ""
+        more = f"; {len(faults) - 1} more: `logctl playbook lint` shows all errors" if len(faults) > 1 else ""
         super().__init__(f"{first.message}{more}", first.hint)
         self.faults = tuple(faults)
 
@@ -77,7 +77,7 @@ class PlaybookField:
         """Its fields by name. `known`: those that there are, where that is fixed. Raises UsageError for another one,
         and for one that is given twice."""
         if self.node.id != "mapping":
-            self.refuse(f"{self._shown} is not a table of named fields")
+            self.refuse(f"{self._shown} is not a mapping of names to values")
         found: dict[str, PlaybookField] = {}
         for key, value in self.node.value:
             field = PlaybookField(key, self.source)
@@ -98,7 +98,7 @@ class PlaybookField:
     def text(self) -> str:
         """Any scalar as it is written, but not nothing."""
         if self.node.id != "scalar" or not self.node.value.strip():
-            self.refuse(f"a text was expected, not {self._shown}")
+            self.refuse(f"a string was expected, not {self._shown}")
         return str(self.node.value)
 
     def texts(self) -> tuple[str, ...]:
@@ -134,25 +134,25 @@ class PlaybookField:
 
 
 def _suggested(near: Sequence[str], known: Sequence[str]) -> str:
-    return f"did you mean {near[0]}?" if near else f"there are {', '.join(known)}"
+    return f"did you mean {near[0]}?" if near else f"choose from: {', '.join(known)}"
 
 
 def root(text: str, source: str) -> PlaybookField:
     """The one document of a file. Raises UsageError."""
     if len(text) > _LARGEST:
-        raise UsageError(f"{source}: a playbook has at most {_LARGEST} characters, and this has {len(text)}")
+        raise UsageError(f"{source}: a playbook may have at most {_LARGEST} characters, and this file has {len(text)}")
     documents = yaml_text.compose(text, source, MANUAL)
     if len(documents) != 1:
-        raise UsageError(f"{source}: there are {len(documents)} documents in it, and one was expected", MANUAL)
+        raise UsageError(f"{source}: expected one YAML document, found {len(documents)}", MANUAL)
     _refuse_aliases(PlaybookField(documents[0], source), set(), 0)
     return PlaybookField(documents[0], source)
 
 
 def _refuse_aliases(field: PlaybookField, seen: set[int], depth: int) -> None:
     if id(field.node) in seen:
-        field.refuse("an alias (*name) refers to this, which playbooks do not have", "write it out")
+        field.refuse("playbooks do not support YAML aliases (*name)", "repeat the value in place of the alias")
     if depth > _DEEPEST:
-        field.refuse(f"this is nested more than {_DEEPEST} deep")
+        field.refuse(f"the YAML is nested more than {_DEEPEST} levels deep")
     seen.add(id(field.node))
     if field.node.id == "scalar":
         return

@@ -42,10 +42,10 @@ _KIND: Final = "logctl"
 _SESSION_MS: Final = 30_000
 _HEARTBEAT_S: Final = 5.0
 _PATIENCE_S: Final = 20.0
-_NOT_EXCLUDED: Final = "playbooks that others run on this cluster at the same time are not excluded"
+_NOT_EXCLUDED: Final = "cannot lock this cluster against concurrent playbook runs by other operators"
 _NO_GROUPS: Final = (
-    f"{_NOT_EXCLUDED}, because it has never had a consumer group; with any topic,"
-    f" `logctl group reset {GROUP} --topic TOPIC --to-latest` makes one"
+    f"{_NOT_EXCLUDED}, because the cluster has never had a consumer group; with any topic, `logctl group reset "
+    f"{GROUP} --topic TOPIC --to-latest` creates a group"
 )
 _OURS: Final = (
     errors.INCONSISTENT_GROUP_PROTOCOL,
@@ -211,5 +211,5 @@ def _owner(groups: Coordinators, deadline: Deadline) -> str:
 def _taken(owner: str) -> Declined:
     return Declined(
         f"a playbook is running on this cluster already, by {owner or 'another run'}",
-        "wait for its end; one whose owner has died is over after half a minute",
+        "wait for that run to finish; the lock of a crashed run expires after 30 seconds",
     )

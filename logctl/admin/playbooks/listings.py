@@ -20,7 +20,7 @@ class ListedParameter(TypedDict):
     type: str
     description: str
     required: bool
-    default: Annotated[str | None, "as text; null without one"]
+    default: Annotated[str | None, "default value of the parameter, as text; null if there is no default"]
 
 
 class ListedPlaybook(TypedDict):
@@ -29,16 +29,16 @@ class ListedPlaybook(TypedDict):
     needs: Annotated[list[str], "parameters that must be given"]
     takes: Annotated[list[str], "parameters that have a default"]
     path: str
-    ready_made: Annotated[bool, "it came with logctl"]
+    ready_made: Annotated[bool, "whether the playbook ships with logctl"]
 
 
 class ShownPlaybook(TypedDict):
     name: str
     description: str
     parameters: list[ListedParameter]
-    contexts: Annotated[list[str], "shell patterns of the contexts in which it may run; empty: everywhere"]
+    contexts: Annotated[list[str], "shell patterns of the contexts in which the playbook may run; empty allows all"]
     path: str
-    text: Annotated[str, "the file"]
+    text: Annotated[str, "content of the playbook file"]
 
 
 PLAYBOOKS: Final = Listing(
@@ -89,11 +89,11 @@ def shown(playbook: Playbook) -> ShownPlaybook:
 
 
 class PlannedStepItem(TypedDict):
-    name: Annotated[str, "its place in the playbook: '2', or '3.broker=2.1' in a loop"]
+    name: Annotated[str, "position of the step in the playbook: '2', or '3.broker=2.1' in a loop"]
     title: str
     state: Annotated[str, "changes, nothing to do, check, skipped, planned when it is reached, refused, ..."]
     risk: Annotated[str, "safe, disruptive or destructive"]
-    sentences: Annotated[list[str], "what it would do, or why not"]
+    sentences: Annotated[list[str], "the step's planned actions, or the reason why there are none"]
 
 
 class OfPlannedPlaybook(TypedDict):
@@ -127,17 +127,17 @@ def planned_item(step: PlannedStep) -> PlannedStepItem:
 
 
 class PlaybookRunItem(TypedDict):
-    name: Annotated[str, "the run's id; later ones sort after earlier ones"]
+    name: Annotated[str, "id of the run; ids sort by time"]
     playbook: str
-    at: Annotated[str, "when it was begun: ISO 8601, UTC"]
+    at: Annotated[str, "start time of the run: ISO 8601, UTC"]
     state: Annotated[str, "running, done, failed, interrupted, undone or partly undone"]
     by: Annotated[str, "user@host"]
     context: str | None
     bootstrap: str
     cluster_id: str | None
     parameters: dict[str, Any]
-    error: Annotated[str, "how it failed; empty when it did not"]
-    steps: Annotated[list[str], "what became of each step: '1 topic create: done'"]
+    error: Annotated[str, "error message; empty if the run did not fail"]
+    steps: Annotated[list[str], "outcome of each step: '1 topic create: done'"]
 
 
 RUNS: Final = Listing(

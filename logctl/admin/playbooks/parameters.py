@@ -47,7 +47,9 @@ def _secret(given: Any) -> Secret:
 
 
 def _refuse_prompt(purpose: str) -> str:
-    raise UsageError(f"{purpose}: prompt: is not needed", "leave the parameter out, and it is asked for at a terminal")
+    raise UsageError(
+        f"{purpose}: prompt: is not needed", "leave out the parameter to be prompted for its value in a terminal"
+    )
 
 
 TYPES: Final[Mapping[str, ValueType]] = {
@@ -82,7 +84,7 @@ def values_of(playbook: Playbook, given: Mapping[str, Any]) -> dict[str, Any]:
     known = [one.name for one in playbook.parameters]
     for name in given:
         if name not in known:
-            there = f"there are {', '.join(known)}" if known else "it has none"
+            there = f"valid parameters: {', '.join(known)}" if known else "the playbook has no parameters"
             raise UsageError(f"{playbook.name} has no parameter {name!r}", there)
     values: dict[str, Any] = {}
     for parameter in playbook.parameters:

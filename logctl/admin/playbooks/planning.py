@@ -145,7 +145,7 @@ class PlaybookPlanner:
         try:
             unknown = variables.unknown_in([step.title, step.when, *_read_by(step)])
             if unknown:
-                yield self._later(step, key, f"it depends on {', '.join(unknown)}", variables)
+                yield self._later(step, key, f"the step depends on {', '.join(unknown)}", variables)
                 return
             title = shown(variables.filled(step.title, self._session))
             if step.when is not None and not variables.truth(step.when, self._session):
@@ -165,7 +165,7 @@ class PlaybookPlanner:
         begun = None if self._record is None else self._record.items.get(key)
         items = variables.items(loop, self._session) if begun is None else begun
         if not items:
-            yield PlannedStep(key, f"each {loop.noun}", NOTHING, (f"there is no such {loop.noun}",))
+            yield PlannedStep(key, f"each {loop.noun}", NOTHING, (f"no {loop.noun} matches the loop",))
         for item in items:
             inner = variables.inside(loop.variable, item)
             yield from self._steps(loop.steps, f"{key}.{item_name(loop.noun, item)}.", inner)

@@ -109,7 +109,7 @@ class _Reader:
                 top.refuse(f"a playbook needs the field {name}")
         name = ""
         with self._collecting():
-            name = _matching(fields["name"], _NAME, "small letters, digits and hyphens")
+            name = _matching(fields["name"], _NAME, "lowercase letters, digits and hyphens")
         parameters = self._parameters(fields["parameters"]) if "parameters" in fields else ()
         known = frozenset(fields["parameters"].table()) if "parameters" in fields else frozenset()
         secrets = frozenset(parameter.name for parameter in parameters if parameter.type == SECRET)
@@ -127,8 +127,8 @@ class _Reader:
             with self._collecting():
                 if not _VARIABLE.fullmatch(name) or name in (*FACTS, "value"):
                     if _VARIABLE.fullmatch(name):
-                        field.refuse(f"{name} has a meaning in expressions already", "take another name")
-                    field.refuse(f"{name!r} is not a name for a parameter", "take small letters, digits and _")
+                        field.refuse(f"{name} is a reserved name in expressions", "choose another name")
+                    field.refuse(f"{name!r} is not a valid parameter name", "use lowercase letters, digits and _")
                 found.append(_parameter(name, field, [one.name for one in found]))
         return tuple(found)
 
@@ -138,7 +138,7 @@ class _Reader:
         found: list[PlaybookStep] = []
         entries = given.each()
         if not entries:
-            given.refuse("there is no step in it")
+            given.refuse("the list of steps is empty")
         for field in entries:
             with self._collecting():
                 found.append(self._step(field, scope))
@@ -151,7 +151,10 @@ class _Reader:
         kinds = [kind for kind in STEP_KINDS if kind in named]
         if len(kinds) != 1:
             said = "has none of" if not kinds else "can have only one of"
-            given.refuse(f"a step {said} {', '.join(kinds or STEP_KINDS)}", "one of them says what the step does")
+            given.refuse(
+                f"a step {said} {', '.join(kinds or STEP_KINDS)}",
+                "give exactly one of these fields to set the step's action",
+            )
         kind = STEP_KINDS[kinds[0]]
         fields = given.table((*COMMON_FIELDS, kinds[0], *kind.fields), f"a step with {kinds[0]}")
         for needed in kind.needs:
@@ -160,7 +163,7 @@ class _Reader:
         act = kind.read(self, fields[kinds[0]], fields, scope)
         register = _variable(fields["register"]) if "register" in fields else ""
         if register in scope.names:
-            fields["register"].refuse(f"there is a variable {register} already")
+            fields["register"].refuse(f"variable {register} is already defined")
         inside = scope.with_result(register, act) if register else scope
         return PlaybookStep(
             _text(fields["name"], scope) if "name" in fields else _title(act),
@@ -207,7 +210,7 @@ class _Reader:
         noun = given.one_of(tuple(ORDERS))
         variable = _variable(fields["as"]) if "as" in fields else noun
         if variable in scope.names:
-            given.refuse(f"there is a variable {variable} already", "give another name with `as`")
+            given.refuse(f"variable {variable} is already defined", "give another name with `as`")
         inside = scope.plus(variable, f"{noun}s")
         order = fields["order"].one_of(tuple(ORDERS[noun])) if "order" in fields else next(iter(ORDERS[noun]))
         where = _condition(fields["where"], inside) if "where" in fields else None
@@ -231,7 +234,7 @@ class _Reader:
         if "mode" in fields:
             arguments["mode"] = fields["mode"].text()
             if not re.fullmatch(r"[0-7]{3,4}", arguments["mode"]):
-                fields["mode"].refuse(f"{arguments['mode']!r} is not a file mode", "write it in octal: 0600")
+                fields["mode"].refuse(f"{arguments['mode']!r} is not a file mode", "write the mode in octal: 0600")
         if "owner" in fields:
             arguments["owner"] = _text(fields["owner"], scope)
         return _remote("upload", arguments, fields, scope)
@@ -277,7 +280,10 @@ def _parameter(name: str, given: PlaybookField, before: list[str]) -> PlaybookPa
     parameter = PlaybookParameter(name, kind, fields["description"].text(), required="default" not in fields)
     for written in ("default", "choices"):
         if kind == SECRET and written in fields and fields[written].value() is not None:
-            fields[written].refuse(f"a secret has no {written}: the journal keeps the playbook's text", "remove it")
+            fields[written].refuse(
+                f"a secret parameter cannot have `{written}`: the journal stores the playbook's text",
+                "remove the field",
+            )
     if "choices" in fields:
         choices = tuple(_converted(parameter, one) for one in fields["choices"].each())
         parameter = parameter._replace(choices=choices)
@@ -310,7 +316,7 @@ def _argument(change: RegisteredChange, name: str, field: PlaybookField) -> Chan
     known = arguments_by_name(change)
     if name not in known:
         there = ", ".join(one.name for one in change.fields)
-        field.refuse(f"{change.name} has no argument {name!r}", f"there are {there}")
+        field.refuse(f"{change.name} has no argument {name!r}", f"valid arguments: {there}")
     return known[name]
 
 
@@ -363,28 +369,28 @@ def _condition(field: PlaybookField, scope: _Scope) -> Expression:
 def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None:
     for name in sorted(found.names - scope.names):
         known = ", ".join(sorted(scope.names))
-        field.refuse(f"`{found.text}` reads {name}, which there is not here", f"there are {known}")
+        field.refuse(f"`{found.text}` reads {name}, which is not defined here", f"defined names: {known}")
     for name, fact in scope.alike.items():
         for attribute in re.findall(rf"(?<![\w.]){name}\.(\w+)(?!\s*\()", found.text):
             if attribute not in fields_of(fact):
-                field.refuse(f"{name} has no {attribute}", f"there are {', '.join(fields_of(fact))}")
+                field.refuse(f"{name} has no {attribute}", f"valid fields: {', '.join(fields_of(fact))}")
 
 
 def _matching(field: PlaybookField, form: re.Pattern[str], expected: str) -> str:
     if not form.fullmatch(field.text()):
-        field.refuse(f"{field.text()!r} is not a name", f"take {expected}, a letter first")
+        field.refuse(f"{field.text()!r} is not a valid name", f"use {expected}, starting with a letter")
     return field.text()
 
 
 def _variable(field: PlaybookField) -> str:
-    return _matching(field, _VARIABLE, "small letters, digits and _")
+    return _matching(field, _VARIABLE, "lowercase letters, digits and _")
 
 
 def _gate(field: PlaybookField) -> tuple[str, ...]:
     names = field.texts()
     for name in names:
         if name not in CHECKS:
-            field.refuse(f"there is no health check {name!r}", f"there are {', '.join(CHECKS)}")
+            field.refuse(f"there is no health check {name!r}", f"valid checks: {', '.join(CHECKS)}")
     return names
 
 
@@ -409,7 +415,7 @@ def _refuse_outside(field: PlaybookField) -> None:
     folder = Path(field.source).resolve().parent
     path = (folder / field.text()).resolve()
     if not path.is_relative_to(folder):
-        field.refuse(f"{field.text()} is not in the folder of the playbook", "put it beside the playbook")
+        field.refuse(f"{field.text()} is not in the folder of the playbook", "put the file beside the playbook")
     if not path.is_file():
         field.refuse(f"there is no file {field.text()} in {folder}")
 

@@ -312,7 +312,10 @@ class PlaybookRun:
         while found := findings(self._session.cluster, step.gate, self._now().deadline):
             told = "; ".join(f"{one.subject}: {one.sentence}" for one in found)
             if not self._changed or patience.expired:
-                raise Declined(f"not begun, because of {told}", "go on when `logctl cluster health` finds nothing more")
+                raise Declined(
+                    f"the step was not started because of {told}",
+                    "resume when `logctl cluster health` no longer reports the problem",
+                )
             yield PlaybookWaits(key, told, patience.left_s)
             backoff.pause(patience)
 
@@ -351,8 +354,9 @@ class PlaybookRun:
     def _carry_out(self, run: ChangeRun, key: str) -> Events:
         if run.plan.risk > self._risk:
             raise StalePlan(
-                f"the cluster has changed: this would now be {run.plan.risk.name.lower()}, which was not shown before",
-                "look at what is left with `logctl playbook resume`, which shows it and asks again",
+                f"the cluster has changed: this step would now be {run.plan.risk.name.lower()}, which was not shown "
+                "before",
+                "run `logctl playbook resume` to review and confirm the remaining steps",
             )
         if not run.plan.steps and run.origin.resumes is None:
             self._notes[key] = run.plan.notes
@@ -374,7 +378,7 @@ class PlaybookRun:
         backoff = Backoff()
         while not self._holds(act, variables):
             if self._session.deadline.cancelled:
-                raise Cancelled("cancelled while it waited for a condition")
+                raise Cancelled("cancelled while waiting for a condition")
             if patience.expired:
                 waited = f" after {act.deadline_s:g} s" if act.deadline_s else ""
                 otherwise = "" if act.otherwise is None else shown(variables.filled(act.otherwise, self._now()))

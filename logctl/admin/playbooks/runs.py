@@ -105,8 +105,8 @@ class PlaybookRuns(NamedTuple):
         if len(found) == 1:
             return found[0]
         if found:
-            raise UsageError(f"{wanted!r} begins several ids: {', '.join(one.run_id for one in found[:5])}")
-        raise UsageError(f"the journal has no run of a playbook {wanted!r}", "see `logctl playbook history`")
+            raise UsageError(f"{wanted!r} matches several run ids: {', '.join(one.run_id for one in found[:5])}")
+        raise UsageError(f"the journal has no playbook run {wanted!r}", "see `logctl playbook history`")
 
 
 def read_runs(journal: Journal) -> PlaybookRuns:

@@ -30,7 +30,7 @@ def playbook_schema() -> dict[str, Any]:
             "name": {"type": "string", "pattern": "^[a-z][a-z0-9-]*$"},
             "description": _TEXT,
             "parameters": {"type": "object", "additionalProperties": _parameter()},
-            "contexts": _texts("Shell patterns of the contexts in which it may run."),
+            "contexts": _texts("Shell patterns of the contexts in which the playbook may run."),
             "steps": _STEPS,
         },
         "$defs": {"step": _step()},
@@ -49,9 +49,9 @@ def _parameter() -> dict[str, Any]:
         "properties": {
             "type": {"enum": list(TYPES)},
             "description": _TEXT,
-            "default": {"description": "Without it the parameter must be given."},
+            "default": {"description": "Default value. A parameter without a default is required."},
             "choices": {"type": "array"},
-            "check": {**_EXPRESSION, "description": "A condition on `value`."},
+            "check": {**_EXPRESSION, "description": "A condition that the parameter's `value` must meet."},
         },
     }
 
@@ -70,36 +70,36 @@ def _step() -> dict[str, Any]:
 
 
 _COMMON: Final[dict[str, Any]] = {
-    "name": {**_TEXT, "description": "What it is for, in the output; ${...} is replaced."},
-    "when": {**_EXPRESSION, "description": "The step is skipped when this is false."},
-    "register": {**_TEXT, "description": "A variable for what came of it."},
+    "name": {**_TEXT, "description": "Name of the step in the output; ${...} is replaced."},
+    "when": {**_EXPRESSION, "description": "The step is skipped when this condition is false."},
+    "register": {**_TEXT, "description": "Variable that receives the step's result."},
     "on_failure": {"enum": [STOP, ROLLBACK, CONTINUE]},
     "undo": {"anyOf": [{"const": "none"}, _STEPS]},
     "gate": {"anyOf": [{"enum": list(CHECKS)}, {"type": "array", "items": {"enum": list(CHECKS)}}]},
 }
 _OF_KINDS: Final[dict[str, Any]] = {
     "with": {"type": "object", "description": "The arguments of the change."},
-    "check": {**_EXPRESSION, "description": "It must be true now."},
-    "until": {**_EXPRESSION, "description": "It must become true before the deadline."},
+    "check": {**_EXPRESSION, "description": "A condition that must be true now."},
+    "until": {**_EXPRESSION, "description": "A condition that must become true before the deadline."},
     "deadline": {"type": ["string", "integer"], "description": "90s, 10m or 2h."},
-    "otherwise": {**_TEXT, "description": "The message when it is not true."},
+    "otherwise": {**_TEXT, "description": "Error message for when the condition is false."},
     "approve": {**_TEXT, "description": "A question to the operator."},
     "tell": {**_TEXT, "description": "Text for the operator."},
     "for_each": {"enum": list(ORDERS)},
     "as": {**_TEXT, "description": "Another name for the variable of the loop."},
     "order": {"enum": [order for orders in ORDERS.values() for order in orders]},
-    "where": {**_EXPRESSION, "description": "Only those for which this is true."},
+    "where": {**_EXPRESSION, "description": "Loop only over items for which this condition is true."},
     "steps": _STEPS,
     "run": {"type": ["array", "string"], "description": "A command on nodes: its program, then each argument."},
-    "upload": {**_TEXT, "description": "A file beside the playbook."},
-    "to": {**_TEXT, "description": "Where the file is written to."},
+    "upload": {**_TEXT, "description": "File to upload, in the playbook's folder."},
+    "to": {**_TEXT, "description": "Destination path of the uploaded file."},
     "mode": {"type": ["string", "integer"], "description": "The mode of the uploaded file, in octal: 0600."},
     "owner": {"type": ["string", "integer"], "description": "The owner of the uploaded file: USER or USER:GROUP."},
     "hide_output": {"type": "boolean", "description": "The output is neither shown nor kept in the journal."},
     "service": {"enum": ["start", "stop", "restart"]},
     "read": {**_TEXT, "description": "The path of a file on nodes."},
     "hosts": _texts("Names in the inventory of the context; `localhost` is this machine."),
-    "sudo": {"type": "boolean", "description": "As root; the password is asked for if it is needed."},
+    "sudo": {"type": "boolean", "description": "Run as root; prompts for the sudo password if needed."},
 }
 
 

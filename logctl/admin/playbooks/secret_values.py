@@ -35,7 +35,7 @@ def evaluate(
         secret = sorted(name for name, value in read.items() if any(secrets_in(value)))
         if not secret:
             raise
-    hint = "the reason could quote the secret; try the expression with a parameter of type text"
+    hint = "the error is hidden because it could contain the secret; try the expression with a parameter of type text"
     raise OperationFailed(f"an expression that reads {', '.join(secret)} has no usable value", hint)
 
 

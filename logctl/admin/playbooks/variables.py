@@ -41,7 +41,7 @@ class PlaybookVariables:
         """The value with its expressions replaced. Only a command may read secrets. Raises OperationFailed."""
         names = names_in(value)
         if not for_command and (secret := sorted(name for name in names if any(secrets_in(self.values.get(name))))):
-            raise OperationFailed(f"{secret[0]} contains a secret", "use it only in conditions and in `run`")
+            raise OperationFailed(f"{secret[0]} contains a secret", "use secrets only in conditions and in `run`")
         return evaluate(partial(filled, value), names, self._read(names, session))
 
     def describe(self, act: RemoteAct, session: Session) -> str:

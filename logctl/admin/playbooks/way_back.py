@@ -17,7 +17,7 @@ from logctl.admin.playbooks.runs import BEGUN, FAILED, STAYS, PlaybookRecord, Pl
 from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.errors import OperationFailed
 
-NO_WAY_BACK: Final = "the playbook says no way back"
+NO_WAY_BACK: Final = "the playbook defines no undo for this step"
 
 
 class StepToTakeBack(NamedTuple):
@@ -118,7 +118,7 @@ def plan_way_back(session: Session, playbook: Playbook, record: PlaybookRecord) 
 def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBack) -> Iterator[PlannedStep]:
     key, title = one.done.key, one.done.title
     if one.step.undo:
-        yield PlannedStep(key, title, LATER, ("its own steps take it back",), risk=worst(one.step.undo))
+        yield PlannedStep(key, title, LATER, ("undone by the step's own undo steps",), risk=worst(one.step.undo))
     elif isinstance(one.step.act, RemoteAct):
         yield PlannedStep(key, title, STAYS, (NO_WAY_BACK,))
     else:

@@ -40,7 +40,10 @@ def _properties(given: Iterable[str], known: Mapping[str, str]) -> dict[str, str
     for text in given:
         name, equals, value = text.partition("=")
         if not equals or name not in known:
-            raise UsageError(f"--property {text}: not understood", f"known are {', '.join(known)}, each as name=value")
+            raise UsageError(
+                f"--property {text}: unknown or malformed property",
+                f"valid properties: {', '.join(known)}, each as name=value",
+            )
         found[name] = value
     return found
 
@@ -112,7 +115,7 @@ class ConsoleReader(NamedTuple):
         if self.lenient:
             return None, line
         shown = separator.decode("utf-8", "backslashreplace")
-        raise UsageError(f"line {number} has no {what}: the separator {shown!r} is not in it")
+        raise UsageError(f"line {number} has no {what}: the separator {shown!r} is missing")
 
     def _headers(self, text: bytes, number: int) -> Headers:
         headers = []

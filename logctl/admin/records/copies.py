@@ -25,4 +25,4 @@ def write_copy(
     producer.flush()
     for number, (offset, _) in producer.tally.offsets.items():
         return number, offset
-    raise OperationFailed("; ".join(producer.tally.failures) or "the copy was not acknowledged")
+    raise OperationFailed("; ".join(producer.tally.failures) or "the copied record was not acknowledged")

@@ -112,7 +112,7 @@ class PayloadDecoder:
 
 
 def _reason(error: Exception) -> str:
-    return "it is nested too deeply" if isinstance(error, RecursionError) else str(error)
+    return "the data is nested too deeply" if isinstance(error, RecursionError) else str(error)
 
 
 def _is_text(data: bytes) -> bool:
@@ -128,7 +128,11 @@ def _is_text(data: bytes) -> bool:
 
 def _cut(data: bytes, form: str) -> str:
     most = _HEX_BYTES if form == "hex" else PAGE_BYTES
-    return f"the first {most >> 10:,} KiB of {len(data) / 1024:,.0f}: an export has all" if len(data) > most else ""
+    return (
+        f"showing the first {most >> 10:,} KiB of {len(data) / 1024:,.0f}; export the record to see all"
+        if len(data) > most
+        else ""
+    )
 
 
 def _text(data: bytes) -> str:
@@ -139,11 +143,11 @@ def _laid_out(data: bytes) -> str:
     from logctl.files import exact_json
 
     if len(data) > PAGE_BYTES:
-        raise ValueError("it is larger than a MiB")
+        raise ValueError("the data is larger than 1 MiB")
     try:
         return exact_json.indented(exact_json.loads(data.decode()))
     except UnicodeDecodeError:
-        raise ValueError("it is not text in UTF-8") from None
+        raise ValueError("the data is not UTF-8 text") from None
 
 
 def _hexadecimal(data: bytes) -> str:
@@ -161,7 +165,7 @@ def _as_numbers(data: bytes) -> str:
     fitting = [(name, code) for name, code in _NUMBERS if struct.calcsize(code) == len(data)]
     found = [f"{name:6}  {struct.unpack(code, data)[0]}" for name, code in fitting]
     if not found:
-        raise ValueError(f"numbers have 1, 2, 4 or 8 bytes, and these are {len(data):,}")
+        raise ValueError(f"numbers have 1, 2, 4 or 8 bytes, but the data has {len(data):,}")
     return "\n".join(found)
 
 

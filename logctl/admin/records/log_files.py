@@ -152,7 +152,9 @@ def base_offset(path: Path) -> int:
     """The offset in the file's name. Raises UsageError."""
     text = path.name.partition(".")[0]
     if not text.isascii() or not text.isdigit():
-        raise UsageError(f"{path}: the name of a log's file begins with its first offset, as 00000000000000000000.log")
+        raise UsageError(
+            f"{path}: the name of a segment file must begin with its base offset, as in 00000000000000000000.log"
+        )
     return int(text)
 
 

@@ -29,9 +29,12 @@ class RegistryClient:
     def __init__(self, url: str, login: Secret | None = None, ca_file: str = "") -> None:
         parts = urlsplit(url)
         if parts.scheme not in ("http", "https") or not parts.hostname:
-            raise UsageError(f"the schema registry {url!r} has no address", "write it like http://registry:8081")
+            raise UsageError(f"{url!r} is not a valid schema registry URL", "write the URL like http://registry:8081")
         if parts.username is not None:
-            raise UsageError("the address of the schema registry holds a password", "see schema.registry.basic.auth")
+            raise UsageError(
+                "the address of the schema registry holds a password",
+                "set schema.registry.basic.auth.user.info instead",
+            )
         self._endpoint = JsonEndpoint(url.rstrip("/"), ca_file)
         self._login = login
 
@@ -49,7 +52,7 @@ class RegistryClient:
                 if name in found:
                     continue
                 if depth > _REFERENCES_MAX or len(found) > _REFERENCES_MAX:
-                    raise ValueError("its schema imports too many others")
+                    raise ValueError("the record's schema imports too many other schemas")
                 subject, version = str(one.get("subject")), one.get("version")
                 place = f"/subjects/{quote(subject, safe='')}/versions/{quote(str(version), safe='')}"
                 answer = self._answer(place, f"schema {name}", name)
@@ -73,6 +76,6 @@ class RegistryClient:
         try:
             return self._endpoint.request(headers, place)
         except HttpRefusal as status:
-            raise ValueError(f"the schema registry refuses {what}: {status}") from None
+            raise ValueError(f"the schema registry refused the request for {what}: {status}") from None
         except ValueError as reason:
-            raise ValueError(f"the schema registry does not deliver {what}: {reason}") from None
+            raise ValueError(f"the schema registry did not return {what}: {reason}") from None

@@ -82,7 +82,7 @@ def glance(cluster: Cluster, wanted: Mapping[Place, Span], deadline: Deadline) -
         before = {place: (one.reached, one.bytes) for place, one in pending.items()}
         trouble = _round(cluster, pending, seen, deadline)
         if not trouble and before == {place: (one.reached, one.bytes) for place, one in pending.items()}:
-            trouble = {place: OperationFailed(f"{_where(place)}: its leader sends nothing") for place in pending}
+            trouble = {place: OperationFailed(f"{_where(place)}: the leader returned no records") for place in pending}
         if trouble and patience.expired:
             seen.failures.update(trouble)
             for place in trouble:

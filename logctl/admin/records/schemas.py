@@ -52,7 +52,7 @@ class SchemaSource:
         if self._registry is not None and _has_number(data):
             return self._of_number(int.from_bytes(data[1:_HEADER_BYTES], "big"))(data[_HEADER_BYTES:])
         if self._of_file is None:
-            raise ValueError("it does not begin with the number of a schema")
+            raise ValueError("the data does not begin with a schema id")
         try:
             return self._of_file(data)
         except ValueError:
@@ -87,7 +87,7 @@ def _decoder(schema: SchemaAnswer, registry: RegistryClient) -> Decode:
         return lambda data: json.loads(data.decode())
     if schema.kind == "PROTOBUF":
         return _protobuf_of_registry(schema, registry.referenced(schema))
-    raise ValueError(f"schemas of the kind {schema.kind} are unknown here")
+    raise ValueError(f"the schema type {schema.kind} is not supported")
 
 
 def _library(module: str, package: str) -> Any:
@@ -109,7 +109,9 @@ def _from_file(given: str) -> Decode:
     data = read_bytes(path, "schema")
     try:
         if path.endswith(".proto"):
-            raise ValueError(f"compile it first: protoc --include_imports --descriptor_set_out=schema.desc {path}")
+            raise ValueError(
+                f"compile the schema first: protoc --include_imports --descriptor_set_out=schema.desc {path}"
+            )
         if data.lstrip()[:1] in (b"{", b"[", b'"'):
             return _avro(decoded(data, path), [])
         return _protobuf_of_file(data, message)
@@ -137,9 +139,11 @@ def _avro(text: str, references: Sequence[str]) -> Decode:
         try:
             value = fastavro.schemaless_reader(stream, schema, None)
         except Exception as error:
-            raise ValueError(f"it does not fit its Avro schema: {error or type(error).__name__}") from None
+            raise ValueError(f"the data does not match its Avro schema: {error or type(error).__name__}") from None
         if stream.tell() != len(data):
-            raise ValueError(f"it does not fit its Avro schema: {len(data) - stream.tell():,} bytes are left over")
+            raise ValueError(
+                f"the data does not match its Avro schema: {len(data) - stream.tell():,} bytes are left over"
+            )
         return _plain(value)
 
     return decode
@@ -174,7 +178,7 @@ def _protobuf_of_registry(schema: SchemaAnswer, references: Sequence[SchemaAnswe
         try:
             file.ParseFromString(b64decode(one.text, validate=True))
         except Exception:
-            raise ValueError("the registry does not deliver Protobuf schemas compiled (format=serialized)") from None
+            raise ValueError("the registry does not return compiled Protobuf schemas (format=serialized)") from None
         file.name = one.name or "schema.proto"
         files.append(file)
     pool = _pool(files)
@@ -205,14 +209,14 @@ def _zigzag(data: bytes, position: int) -> tuple[int, int]:
         shift += 7
         if byte < 0x80:
             return (value >> 1) ^ -(value & 1), position
-    raise ValueError("the place of its message in the schema cannot be read")
+    raise ValueError("the record's Protobuf message index cannot be read")
 
 
 def _message_name(file: Any, places: Sequence[int]) -> str:
     names, types = [file.package] if file.package else [], file.message_type
     for place in places:
         if not 0 <= place < len(types):
-            raise ValueError("it names a message that its schema does not have")
+            raise ValueError("the record refers to a Protobuf message that its schema does not define")
         names.append(types[place].name)
         types = types[place].nested_type
     return ".".join(names)
@@ -223,15 +227,15 @@ def _protobuf_of_file(data: bytes, message: str) -> Decode:
     try:
         found.ParseFromString(data)
     except Exception:
-        raise ValueError("it is neither an Avro schema nor compiled by protoc --descriptor_set_out") from None
+        raise ValueError("the file is neither an Avro schema nor compiled by protoc --descriptor_set_out") from None
     if not found.file:
-        raise ValueError("it has no messages")
+        raise ValueError("the schema has no messages")
     pool = _pool(list(found.file))
     name = message or _message_name(found.file[-1], [0])
     try:
         pool.FindMessageTypeByName(name)
     except KeyError:
-        raise ValueError(f"it has no message {name}") from None
+        raise ValueError(f"the schema has no message {name}") from None
     return lambda payload: _parsed(pool, name, payload)
 
 
@@ -255,7 +259,7 @@ def _pool(files: Sequence[Any]) -> Any:
                 add(dependency.name)
             pool.AddSerializedFile(module.DESCRIPTOR.serialized_pb)
         else:
-            raise ValueError(f"it imports {name}, which is missing")
+            raise ValueError(f"the schema imports {name}, which is missing")
 
     try:
         for file in files:
@@ -273,4 +277,4 @@ def _parsed(pool: Any, name: str, payload: bytes) -> Any:
         message.ParseFromString(payload)
         return json_format.MessageToDict(message, preserving_proto_field_name=True, descriptor_pool=pool)
     except Exception as error:
-        raise ValueError(f"it does not fit the Protobuf message {name}: {error}") from None
+        raise ValueError(f"the data does not match the Protobuf message {name}: {error}") from None

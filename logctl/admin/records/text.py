@@ -51,7 +51,7 @@ class LineFormat(NamedTuple):
             key, found, value = line.partition(self.separator)
             if not found:
                 shown = self.separator.decode("utf-8", "backslashreplace")
-                raise UsageError(f"line {number} has no key: the separator {shown!r} is not in it")
+                raise UsageError(f"line {number} has no key: the separator {shown!r} is missing")
         return Parsed(NewRecord(self._or_null(key), self._or_null(value), self.headers, self.timestamp))
 
     def whole(self, value: bytes) -> Parsed:
@@ -67,7 +67,7 @@ class LineFormat(NamedTuple):
 _FIELDS: Final = frozenset(("topic", "partition", "offset", "timestamp", "key", "value", "headers"))
 _MARKED: Final = frozenset(("key_encoding", "value_encoding"))
 _WHOLE: Final = re.compile(r"-?[0-9]+")
-_ONE_A_LINE: Final = "each line is one record; other JSON becomes that with: jq -c '.[]' FILE"
+_ONE_A_LINE: Final = "write one JSON object per line; convert an array with: jq -c '.[]' FILE"
 _BLANK_IN_FILES: Final = b" \t\r\x1a"
 """With the mark that ends files of DOS."""
 
@@ -82,7 +82,7 @@ def parse_json(line: bytes, number: int) -> Parsed | None:
         raise UsageError(f"line {number}: an object was expected, with fields like key and value", _ONE_A_LINE)
     strange = sorted(item.keys() - _FIELDS - _MARKED)
     if strange:
-        raise UsageError(f"line {number}: unknown field {strange[0]!r}", f"known are {', '.join(sorted(_FIELDS))}")
+        raise UsageError(f"line {number}: unknown field {strange[0]!r}", f"valid fields: {', '.join(sorted(_FIELDS))}")
     record = NewRecord(
         _bytes_of(item, "key", number),
         _bytes_of(item, "value", number),
@@ -101,7 +101,7 @@ def _loaded(line: bytes, number: int) -> Any:
     try:
         return exact_json.loads(line.decode())
     except UnicodeDecodeError as error:
-        raise UsageError(f"line {number} is not text in UTF-8: byte {error.start + 1} of it") from None
+        raise UsageError(f"line {number} is not UTF-8 text: byte {error.start + 1} is invalid") from None
     except RecursionError:
         raise UsageError(f"line {number} is nested too deeply to be read as JSON") from None
     except ValueError as error:
@@ -115,7 +115,7 @@ def _number_of(item: Mapping[str, Any], name: str, number: int, missing: int) ->
         return missing
     written = getattr(value, "encoded_json", "")
     if len(written) > 20 or not _WHOLE.fullmatch(written) or not -1 <= int(written) < 1 << 63:
-        raise UsageError(f"line {number}: {name} is not a whole number that Kafka can hold")
+        raise UsageError(f"line {number}: {name} is not a whole number in Kafka's range")
     return int(written)
 
 
@@ -128,7 +128,7 @@ def _bytes_of(item: Mapping[str, Any], name: str, number: int) -> bytes | None:
         return value.encode("utf-8", "surrogatepass") if isinstance(value, str) else _json_of(value)
     decode = _DECODERS.get(encoding) if isinstance(encoding, str) else None
     if decode is None or not isinstance(value, str):
-        raise UsageError(f"line {number}: {name}_encoding can be 'base64' or 'hex' beside a string, and nothing else")
+        raise UsageError(f"line {number}: {name}_encoding must be 'base64' or 'hex', and {name} must be a string")
     try:
         return decode(value)
     except ValueError as error:
@@ -153,11 +153,11 @@ def _headers_of(value: object, number: int) -> Headers:
     if isinstance(value, dict):
         value = [{"key": name, "value": text} for name, text in value.items()]
     if not isinstance(value, list):
-        raise UsageError(f"line {number}: headers are a list of objects with key and value")
+        raise UsageError(f"line {number}: headers must be a list of objects with key and value")
     found = []
     for header in value:
         if not isinstance(header, dict) or not isinstance(header.get("key"), str):
-            raise UsageError(f"line {number}: a header is an object with a key, which is a string, and a value")
+            raise UsageError(f"line {number}: a header must be an object with a string key and a value")
         found.append((header["key"], _bytes_of(header, "value", number)))
     return tuple(found)
 

@@ -172,9 +172,11 @@ class PartitionCheck:
         offsets = [record.offset for record in records]
         whole = header.last_offset_delta + 1
         if any(later <= earlier for earlier, later in pairwise(offsets)):
-            self._find(header.base_offset, "records", "the offsets of the batch's records do not rise")
+            self._find(header.base_offset, "records", "the offsets of the batch's records do not increase")
         elif offsets and offsets[-1] > header.last_offset:
-            self._find(header.base_offset, "records", f"a record has offset {offsets[-1]}, beyond its batch's last")
+            self._find(
+                header.base_offset, "records", f"a record has offset {offsets[-1]}, beyond its batch's last offset"
+            )
         elif len(records) != whole:
             self.missing += whole - len(records)
             if not self._compacted:
@@ -190,7 +192,7 @@ class PartitionCheck:
                 self._newest_ms = record.timestamp
         newest = max((record.timestamp for record in records), default=header.max_timestamp)
         if newest != header.max_timestamp and not self._compacted:
-            what = f"the batch announces {header.max_timestamp} as its newest timestamp, and its newest is {newest}"
+            what = f"the batch header has max timestamp {header.max_timestamp}, but the newest record has {newest}"
             self._find(header.base_offset, "timestamp", what, wrong=False)
 
     # -- producers ---------------------------------------------------------------------------------------------------

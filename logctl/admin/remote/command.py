@@ -55,9 +55,11 @@ class RemoteCommand(NamedTuple):
     def check(self) -> None:
         """Raises UsageError for what no process can get as an argument."""
         if not self.arguments or not self.arguments[0]:
-            raise UsageError("there is no command to run", "write it after --: logctl node exec NODE -- uptime")
+            raise UsageError(
+                "there is no command to run", "write the command after --: logctl node exec NODE -- uptime"
+            )
         if any("\0" in argument for argument in self.arguments):
-            raise UsageError("an argument holds a zero byte, which no command can be given")
+            raise UsageError("a command argument cannot contain a NUL byte")
 
     def line(self, prompt: str, ready: str) -> str:
         """For the remote shell."""
@@ -198,13 +200,13 @@ class _Conversation:
         if deadline.expired:
             raise DeadlineExceeded(
                 f"{self._host.name}: `{self._command}` has not ended {deadline.limit}",
-                "it may still be running there; allow more with --timeout",
+                "the command may still be running on the machine; raise --timeout to wait longer",
             )
 
     def _broken(self) -> DeadlineExceeded:
         return DeadlineExceeded(
             f"{self._host.name}: the connection broke while `{self._command}` was running, and its outcome is unknown",
-            "look at the machine before you repeat it",
+            "check the machine before you repeat the command",
         )
 
 
@@ -216,5 +218,5 @@ def _overlap(data: bytes, word: bytes) -> int:
 def joined(arguments: Sequence[str]) -> tuple[str, ...]:
     """The command that was given as a list. Raises UsageError for one text, which would need a shell to take apart."""
     if isinstance(arguments, str):
-        raise UsageError("a command is a list of arguments, not one text", "for a shell: ['sh', '-c', TEXT]")
+        raise UsageError("a command must be a list of arguments, not a string", "for a shell: ['sh', '-c', TEXT]")
     return tuple(arguments)

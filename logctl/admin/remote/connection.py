@@ -105,7 +105,7 @@ class SshConnection:
         if isinstance(error, TimeoutError):
             reason = f"no answer within {self._timeout_s:g} s"
         elif "banner" in str(error):
-            reason = "it did not answer as an SSH server does"
+            reason = "the server did not answer with the SSH protocol"
         elif isinstance(error, socket.gaierror):
             reason = "the name cannot be resolved"
         elif isinstance(error, OSError) and error.strerror:
@@ -113,7 +113,8 @@ class SshConnection:
         else:
             reason = str(error) or "the connection was closed"
         return Unreachable(
-            f"{self.host.name}: no SSH connection to {place}{way}: {reason}", "is an SSH server running there?"
+            f"{self.host.name}: no SSH connection to {place}{way}: {reason}",
+            "check that an SSH server is running at that address",
         )
 
     # -- logging in --------------------------------------------------------------------------------------------------
@@ -127,7 +128,9 @@ class SshConnection:
             try:
                 more = self._transport.auth_publickey(user, key)
             except paramiko.BadAuthenticationType as error:
-                raise self._refused(f"the server takes {', '.join(error.allowed_types)}, and no keys") from None
+                raise self._refused(
+                    f"the server accepts {', '.join(error.allowed_types)}, but not public keys"
+                ) from None
             except paramiko.AuthenticationException:
                 if tried < _TRIES and self.is_open:
                     continue
@@ -138,11 +141,11 @@ class SshConnection:
                 raise self._refused(f"besides the key the server asks for {', '.join(more)}")
             self._transport.set_keepalive(_KEEPALIVE_S)
             return
-        raise self._refused(f"it refused {counted(tried, 'key')}" if tried else "there is no key to try")
+        raise self._refused(f"the server refused {counted(tried, 'key')}" if tried else "there is no key to try")
 
     def _refused(self, reason: str) -> AccessDenied:
         return AccessDenied(
-            f"{self.host.name}: no login as {self.host.login_name} at {self.host.host}: {reason}",
+            f"{self.host.name}: cannot log in as {self.host.login_name} at {self.host.host}: {reason}",
             "name the key file with `key:` in the inventory, or add the key to the agent with ssh-add",
         )
 
@@ -194,8 +197,8 @@ def _key_in(path: str, ask: AskSecret) -> paramiko.PKey:
         except LogctlError:
             raise
         except Exception as error:
-            reason = "the passphrase is wrong" if passphrase else "it holds no private key that can be used"
-            raise UsageError(f"{path}: {reason}", "ssh-keygen -y -f shows whether it can be read") from error
+            reason = "the passphrase is wrong" if passphrase else "the file holds no usable private key"
+            raise UsageError(f"{path}: {reason}", "check the key with `ssh-keygen -y -f FILE`") from error
     raise UsageError(f"{path}: the passphrase is missing")
 
 

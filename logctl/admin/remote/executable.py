@@ -17,7 +17,7 @@ from logctl.errors import UsageError
 from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 _LIBRARY: Final = re.compile(r"\.cpython-[^/]*\.so$")
-_HINT: Final = "build it with packaging/executable in a checkout of logctl, and name it with --executable FILE"
+_HINT: Final = "build the executable with packaging/executable in a checkout of logctl, and pass --executable FILE"
 
 
 class LogctlExecutable(NamedTuple):
@@ -32,18 +32,18 @@ class LogctlExecutable(NamedTuple):
 def executable_at(path: str | None) -> LogctlExecutable:
     """The file at the path; without one, the running program if it is such a file. Raises UsageError."""
     if path is None and not zipfile.is_zipfile(sys.argv[0]):
-        raise UsageError("this logctl is not one executable file that could be copied to a machine", _HINT)
+        raise UsageError("this logctl is not a single-file executable that could be copied to a machine", _HINT)
     place = Path(path or sys.argv[0]).expanduser().absolute()
     try:
         data = read_file(place, ARTIFACT_MAX_BYTES)
         with zipfile.ZipFile(place) as archive:
             names = archive.namelist()
     except zipfile.BadZipFile:
-        raise UsageError(f"{place} is not logctl as one executable file", _HINT) from None
+        raise UsageError(f"{place} is not a single-file logctl executable", _HINT) from None
     except OSError as error:
         raise UsageError(f"{place} cannot be read: {(error.strerror or str(error)).lower()}", _HINT) from None
     if not data.startswith(b"#!") or "__main__.py" not in names:
-        raise UsageError(f"{place} is not logctl as one executable file", _HINT)
+        raise UsageError(f"{place} is not a single-file logctl executable", _HINT)
     suffixes = sorted({found[0] for name in names if (found := _LIBRARY.search(name))})
     return LogctlExecutable(str(place), digest_of(data), len(data), suffixes[0] if suffixes else "")
 

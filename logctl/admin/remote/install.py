@@ -77,7 +77,10 @@ class InstallRequest(NamedTuple):
 
         context = session.approach.context
         if context is None or not context.nodes:
-            raise UsageError("no inventory names the machines", "name a context that has one (docs/remote.md): -C NAME")
+            raise UsageError(
+                "installing nodes requires an inventory of machines",
+                "select a context with an inventory (docs/remote.md): -C NAME",
+            )
         hosts = hosts_of(context)
         chosen = tuple(hosts[name] for name in select(hosts, self.nodes))
         self._refuse_incomplete(chosen, context.name, context.cluster_id)
@@ -86,7 +89,10 @@ class InstallRequest(NamedTuple):
         settings = {pair.name: pair.value for pair in given}
         texts = {host.name: settings_text(host, tuple(hosts.values()), settings) for host in chosen}
         if both := sorted(settings.keys() & self.unset):
-            raise UsageError(f"{both[0]} is set in {self.config} and named by --unset", "leave out one of the two")
+            raise UsageError(
+                f"{both[0]} is set in {self.config} and named by --unset",
+                "remove the setting from the file or from --unset",
+            )
         executable = executable_at(self.executable)
         installed = installed_texts(session.cluster, [host.name for host in chosen], session.deadline)
         edits = {**settings, **dict.fromkeys(self.unset)}
@@ -96,9 +102,12 @@ class InstallRequest(NamedTuple):
     def _refuse_incomplete(self, chosen: tuple[RemoteHost, ...], context: str, cluster_id: str | None) -> None:
         for host in chosen:
             if host.node_id is None:
-                raise UsageError(f"{host.name} has no node_id in the inventory of context {context}", "give it one")
+                raise UsageError(
+                    f"{host.name} has no node_id in the inventory of context {context}",
+                    "add node_id to the machine's entry",
+                )
             if host.engine == "apache" and self.kafka_home is None:
-                hint = "name its folder with --kafka-home DIR"
+                hint = "name the folder of the Apache Kafka distribution with --kafka-home DIR"
                 raise UsageError(f"{host.name} runs Apache Kafka, which must be unpacked there", hint)
         if cluster_id is None:
             import uuid
@@ -106,9 +115,9 @@ class InstallRequest(NamedTuple):
             from logctl.wire.primitives import uuid_text
 
             raise UsageError(
-                f"context {context} has no cluster_id, with which the directories are formatted",
-                f"of a cluster that runs: `logctl context test {context} --remember`. For a new one, write into the "
-                f"context: cluster_id: {uuid_text(uuid.uuid4().bytes)}",
+                f"context {context} has no cluster_id, which is needed to format the log directories",
+                f"for a running cluster, run `logctl context test {context} --remember`. For a new cluster, add to "
+                f"the context: cluster_id: {uuid_text(uuid.uuid4().bytes)}",
             )
 
 
@@ -170,7 +179,7 @@ class InstallNodes(NamedTuple):
             after[key] = digest_of(file_bytes(file.text))
         for name in (*settings.edits, *unit.edits):
             if name in _NEED_A_STOP and seen["service"] == "active":
-                hint = f"stop it first: `logctl node exec {host.name} --sudo -- systemctl stop {host.service}`"
+                hint = f"stop the node first: `logctl node exec {host.name} --sudo -- systemctl stop {host.service}`"
                 raise OperationFailed(f"{name} cannot be changed while the node on {host.name} runs", hint)
         before = {key: seen[key] for key in _DECIDED}
         step = self._step(host, before, settings, unit, seen["python"])
@@ -223,7 +232,7 @@ class InstallNodes(NamedTuple):
 
     def _warnings(self, changes: tuple[Change, ...]) -> tuple[str, ...]:
         running = [one.resource.name for one in changes if (one.before or {})["service"] == "active"]
-        found = [f"{name} runs, and takes the new files when it is restarted" for name in running]
+        found = [f"{name} is running, and will use the new files after a restart" for name in running]
         found += [
             f"{host.name} has a listener without TLS: let only trusted machines reach its ports"
             for host in self.hosts
@@ -239,7 +248,7 @@ class InstallNodes(NamedTuple):
             for name in _FROM_INVENTORY:
                 if name in present and name not in self.edits and present[name] != generated[name]:
                     kept = f"{host.name} keeps {name}={present[name]}"
-                    yield f"{kept}, though the inventory gives {generated[name]}; --config changes it"
+                    yield f"{kept}, though the inventory gives {generated[name]}; use --config to change the setting"
 
 
 def _undo(host: RemoteHost, previous: Mapping[str, Any] | None) -> Undo:

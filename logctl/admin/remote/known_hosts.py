@@ -87,7 +87,7 @@ class KnownHosts:
         if not valid:
             raise HostKeyUnknown(
                 f"{label}: its host key is not known: {shown}",
-                "`logctl node ssh-check` shows the fingerprint, and records it after a yes",
+                "run `logctl node ssh-check` to verify and record the host key",
             )
         raise _changed(label, _name(host, port), shown, valid)
 
@@ -112,9 +112,10 @@ def _changed(label: str, name: str, shown: HostKey, valid: Sequence[KnownHostKey
     alike = [entry for entry in valid if entry.key.kind == shown.kind] or valid
     recorded = ", ".join(f"{entry.key} ({entry.place})" for entry in alike)
     return HostKeyChanged(
-        f"{label}: its host key has changed: it shows {shown}, and recorded is {recorded}; nothing was sent",
-        "somebody may be intercepting the connection. If the machine was set up anew, compare the fingerprint at its "
-        f"console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), remove the old key with `ssh-keygen -R '{name}' "
+        f"{label}: its host key has changed: the machine presents {shown}, but the recorded key is {recorded}; "
+        "nothing was sent",
+        "an attacker may be intercepting the connection. If the machine was reinstalled, compare the fingerprint at "
+        f"its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), remove the old key with `ssh-keygen -R '{name}' "
         f"-f {alike[0].path}`, and record the new one with `logctl node ssh-check`",
     )
 

@@ -144,10 +144,12 @@ def _query(nodes: RemoteNodes, host: RemoteHost, words: Sequence[str], deadline:
     command = ["python3", "-c", *words]
     done = _ended(nodes.run([host.name], command, sudo=host.sudo, timeout_s=max(0.1, deadline.left_s)))
     if done.code == 127:
-        raise OperationFailed(f"{done.host} has no python3", "install Python 3.11 or newer there")
-    _refuse_failure(done, "its files cannot be looked at")
+        raise OperationFailed(f"{done.host} has no python3", "install Python 3.11 or newer on the machine")
+    _refuse_failure(done, "cannot inspect the node's files")
     if done.cut:
-        raise OperationFailed(f"{done.host}: settings and unit have more than 1 MiB", f"check the files in {host.home}")
+        raise OperationFailed(
+            f"{done.host}: the settings file and the systemd unit exceed 1 MiB", f"check the files in {host.home}"
+        )
     answer: dict[str, Any] = json.loads(done.stdout)
     return answer
 
@@ -163,7 +165,7 @@ def install(
     """The action that brings a node to a machine; it does again what an interrupted run has done."""
     name, data = str(arguments["node"]), read_file(arguments["source"], ARTIFACT_MAX_BYTES)
     if digest_of(data) != arguments["digest"]:
-        raise StalePlan(f"{arguments['source']} has changed since this was planned", "repeat the command")
+        raise StalePlan(f"{arguments['source']} has changed since the installation was planned", "repeat the command")
     return {} if dry else _install(cluster, name, data, arguments, deadline)
 
 
@@ -173,7 +175,7 @@ def _install(
     with _nodes(cluster) as nodes:
         host, previous = nodes.hosts[name], arguments.get("previous")
         if previous:
-            _run_script(nodes, host, _KEEP, _kept_files(host, previous), "cannot keep a copy of its files")
+            _run_script(nodes, host, _KEEP, _kept_files(host, previous), "cannot back up the node's files")
         try:
             yield from _write_files(nodes, host, data, arguments, deadline)
             words = [arguments["run_as"], host.home, arguments["python"], places_of(host).settings, host.service]
@@ -192,7 +194,9 @@ def _write_files(
     nodes: RemoteNodes, host: RemoteHost, data: bytes, arguments: Mapping[str, Any], deadline: Deadline
 ) -> Generator[Event, None, None]:
     name, places, sudo = host.name, places_of(host), host.sudo
-    _refuse_failure(_ended(nodes.run([name], ["mkdir", "-p", places.home], sudo=sudo)), "cannot make its folder")
+    _refuse_failure(
+        _ended(nodes.run([name], ["mkdir", "-p", places.home], sudo=sudo)), "cannot create the node's folder"
+    )
     mode = None if (arguments.get("previous") or {}).get("executable") else 0o755
     for event in nodes.upload([name], data, places.executable, mode=mode, sudo=sudo, timeout_s=_SETUP_TIMEOUT_S):
         deadline.renew()

@@ -111,7 +111,7 @@ def settings_text(host: RemoteHost, hosts: Sequence[RemoteHost], given: Mapping[
         if looks_secret(name) and "${" not in value:
             raise UsageError(
                 f"{name} is a secret, and the settings become part of the plan and the journal",
-                f"keep it in a file on the machine, and write {name}=${{file:PATH:KEY}}",
+                f"keep the secret in a file on the machine, and write {name}=${{file:PATH:KEY}}",
             )
     settings = {**_generated(host, hosts), **given}
     return "".join(f"{name}={escaped(value)}\n" for name, value in settings.items())

@@ -103,7 +103,7 @@ class RemoteNodes:
         known_hosts: KnownHosts | None = None,
     ) -> None:
         if at_once < 1:
-            raise UsageError(f"{at_once} hosts at once are none", "give a number from 1")
+            raise UsageError(f"cannot work on {at_once} hosts at once", "give a number of 1 or more")
         self.hosts = MappingProxyType(dict(hosts))
         self.known_hosts = known_hosts or KnownHosts()
         self._ask = ask
@@ -182,7 +182,7 @@ class RemoteNodes:
     ) -> Generator[RemoteEvent, None, None]:
         """Start, stop or restart the systemd unit of each host, and the like (ACTIONS)."""
         if action not in ACTIONS:
-            raise UsageError(f"a service has no action {action!r}", f"there are {', '.join(ACTIONS)}")
+            raise UsageError(f"a service has no action {action!r}", f"valid actions: {', '.join(ACTIONS)}")
 
         def task(host: RemoteHost) -> _Task:
             command = RemoteCommand(("systemctl", action, host.service), host.sudo and action != "status")
@@ -197,7 +197,7 @@ class RemoteNodes:
 
         def whole(done: RemoteDone) -> RemoteEvent:
             if done.cut:
-                return RemoteFailed(done.host, OperationFailed(f"{done.host}: {path} has more than 16 MiB"))
+                return RemoteFailed(done.host, OperationFailed(f"{done.host}: {path} is larger than 16 MiB"))
             return _checked(f"cannot read {path}")(done)
 
         task = _Task(RemoteCommand(("cat", "--", _absolute(path)), sudo), False, _LARGEST_FILE, whole)
@@ -252,7 +252,7 @@ class RemoteNodes:
         try:
             while left:
                 if self._cancelled.is_set():
-                    raise Cancelled("cancelled", "what was running on the hosts was told to end")
+                    raise Cancelled("cancelled", "the commands running on the hosts were signalled to stop")
                 try:
                     event = work.events.get(timeout=_TURN_S)
                 except queue.Empty:
@@ -305,7 +305,7 @@ class RemoteNodes:
         following = through
         while following.jump is not None:
             if following.name in passed:
-                raise UsageError(f"the jump hosts lead in a circle: {' -> '.join([*passed, following.name])}")
+                raise UsageError(f"the jump hosts form a cycle: {' -> '.join([*passed, following.name])}")
             passed.append(following.name)
             following = jump_host(following.jump, self.hosts)
         return self.connection(through, ask)
@@ -431,7 +431,7 @@ def _log_command(host: RemoteHost, lines: int, since_s: float | None, follow: bo
 
 def _absolute(path: str) -> str:
     if not path.startswith("/"):
-        raise UsageError(f"{path!r} is no absolute path", "name files of other machines from / on")
+        raise UsageError(f"{path!r} is not an absolute path", "begin paths on other machines with /")
     return path
 
 

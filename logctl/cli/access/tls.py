@@ -15,7 +15,7 @@ from logctl.local import local_nodes
 
 Folder = Annotated[
     Path | None,
-    typer.Option("--dir", metavar="DIR", help="Folder of the authority. Without it: tls/ in the data folder."),
+    typer.Option("--dir", metavar="DIR", help="Folder of the certificate authority. Default: tls/ in the data folder."),
 ]
 
 
@@ -32,13 +32,14 @@ def init_command(
     nodes: Annotated[
         list[str] | None,
         typer.Option(
-            "--node", metavar="HOST,...", help="A node, by the names and addresses at which it is reached. Repeatable."
+            "--node", metavar="HOST,...", help="Host names and addresses for one node's certificate. May be repeated."
         ),
     ] = None,
     clients: Annotated[
-        list[str] | None, typer.Option("--client", metavar="NAME", help="A client, by its user name. Repeatable.")
+        list[str] | None,
+        typer.Option("--client", metavar="NAME", help="User name for one client's certificate. May be repeated."),
     ] = None,
-    days: Annotated[int, typer.Option(help="How long the certificates are valid.", min=1, max=3650)] = 365,
+    days: Annotated[int, typer.Option(help="Days for which the certificates are valid.", min=1, max=3650)] = 365,
     replace: Annotated[
         bool, typer.Option("--replace", help="Renew existing certificates, with their host names. Nodes reload them.")
     ] = False,
@@ -46,9 +47,9 @@ def init_command(
 ) -> None:
     """Make a certificate authority, and certificates for nodes and clients.
 
-    Without --node and --client: one for nodes on this machine. What is there already is left as it is, so that the
-    same command adds more. Each file holds a certificate with its key, as ssl.keystore.location takes it.
-    With --replace alone, all certificates of the folder are renewed.
+    Without --node and --client, one certificate is made for the nodes on this machine. Existing certificates are kept,
+    so the command can be repeated to add more. Each file holds a certificate and its key, for use as
+    ssl.keystore.location. With --replace alone, all certificates of the folder are renewed.
 
     \b
     Examples:
@@ -66,7 +67,7 @@ def init_command(
     for path in made:
         note(f"made {path}")
     if not made:
-        note(f"all of them are in {place} already; --replace makes them anew")
+        note(f"all certificates already exist in {place}; add --replace to renew them")
     note(f"settings of a node: ssl.keystore.location={place}/NAME.pem, ssl.truststore.location={place}/ca.pem")
 
 
@@ -77,10 +78,11 @@ LOCAL_NAMES = ("localhost", "127.0.0.1", "::1")
 def list_command(
     _: None,
     paths: Annotated[
-        list[Path] | None, typer.Argument(metavar="[FILE|DIR]...", help="By default tls/ in the data folder.")
+        list[Path] | None,
+        typer.Argument(metavar="[FILE|DIR]...", help="PEM files or folders. Default: tls/ in the data folder."),
     ] = None,
 ) -> View:
-    """List certificates in PEM files, the one that expires first at the top.
+    """List certificates in PEM files, earliest expiry first.
 
     \b
     Example:

@@ -29,27 +29,27 @@ OPTIONS = """
 --add                             Add ACLs.
 --allow-host <String>             Allow from this address or range; anywhere by default. May be repeated.
 --allow-principal <String>        Principal that is allowed: User:alice.
---bootstrap-controller <String>   Not supported: name a broker.
+--bootstrap-controller <String>   Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>       A broker, as HOST:PORT. Required.
---cluster                         On the cluster itself.
---command-config <String>         File with properties of the client.
---consumer                        What a member of a group needs, on --topic and --group.
---delegation-token <String>       On this delegation token.
+--cluster                         Select the cluster resource.
+--command-config <String>         File of client properties.
+--consumer                        Select the ACLs that a consumer needs on --topic and --group.
+--delegation-token <String>       Select this delegation token.
 --deny-host <String>              Deny from this address or range; anywhere by default.
 --deny-principal <String>         Principal that is denied.
---force                           With --remove: do not ask.
---group <String>                  On this group; * for every one.
---help                            Show this.
+--force                           With --remove: do not ask for confirmation.
+--group <String>                  Select this group; * for all groups.
+--help                            Show this help.
 --idempotent                      With --producer: idempotent writing too, which brokers before 3.0 ask for.
 --list                            List the ACLs, of a resource if one is named.
---operation <String>              Read, Write, Describe, ...; All by default.
---principal <String>              With --list: only those of this principal.
---producer                        What a producer needs, on --topic and --transactional-id.
+--operation <String>              Operation to allow or deny: Read, Write, Describe, ...; All by default.
+--principal <String>              With --list: only the ACLs of this principal.
+--producer                        Select the ACLs that a producer needs on --topic and --transactional-id.
 --remove                          Remove ACLs.
---resource-pattern-type <String>  literal, which is the default, prefixed; with --list and --remove also any and match.
---topic <String>                  On this topic; * for every one.
---transactional-id <String>       On this transactional id.
---user-principal <String>         On the tokens of this user.
+--resource-pattern-type <String>  Pattern type: literal (default), prefixed; for --list and --remove also any, match.
+--topic <String>                  Select this topic; * for all topics.
+--transactional-id <String>       Select this transactional id.
+--user-principal <String>         Select the delegation tokens of this user.
 --version                         Show the version.
 """
 _ACTIONS: Final = ("list", "add", "remove")
@@ -161,7 +161,7 @@ def _rules(principals: PrincipalsAndHosts, target: _Target) -> list[Rule]:
     possible = ("all", *OPERATIONS[target.type])
     for operation in target.operations:
         if operation not in possible:
-            raise Misused(f"{operation} cannot be done to a {target.type}: only {', '.join(possible)}")
+            raise Misused(f"{operation} is not an operation on a {target.type}: choose from {', '.join(possible)}")
     return rules_for(principals, [(target.type, target.name)], target.operations, target.pattern)
 
 

@@ -13,8 +13,8 @@ from logctl.errors import LogctlError
 PURPOSE = "This tool helps to retrieve broker version information."
 OPTIONS = """
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
---command-config <String>    File with properties of the client.
---help                       Show this.
+--command-config <String>    File of client properties.
+--help                       Show this help.
 --version                    Show the version.
 """
 

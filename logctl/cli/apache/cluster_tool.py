@@ -15,12 +15,12 @@ if TYPE_CHECKING:
 
 PURPOSE = "usage: kafka-cluster {cluster-id,unregister,list-endpoints} --bootstrap-server HOST:PORT ..."
 OPTIONS = """
---bootstrap-controller, -C <String>      Not supported: name a broker.
+--bootstrap-controller, -C <String>      Not supported: name a broker with --bootstrap-server.
 --bootstrap-server, -b <String>          A broker, as HOST:PORT. Required.
---command-config, --config, -c <String>  File with properties of the client.
---help, -h                               Show this.
+--command-config, --config, -c <String>  File of client properties.
+--help, -h                               Show this help.
 --id, -i <Integer>                       With unregister: the id of the broker.
---include-fenced-brokers                 With list-endpoints: brokers too that do not serve now.
+--include-fenced-brokers                 With list-endpoints: also list fenced brokers.
 --version                                Show the version.
 """
 COMMANDS = {"cluster-id": (), "unregister": ("id",), "list-endpoints": ("include-fenced-brokers",)}

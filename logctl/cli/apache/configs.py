@@ -24,29 +24,29 @@ PURPOSE = (
 OPTIONS = """
 --add-config <String>            Settings: a=1,b=[x,y]. SCRAM-SHA-512=[iterations=8192,password=...] for users.
 --add-config-file <String>       File with settings, as name=value.
---all                            With --describe: defaults too.
+--all                            With --describe: also show default values.
 --alter                          Change settings.
---bootstrap-controller <String>  Not supported: name a broker.
+--bootstrap-controller <String>  Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
 --broker <String>                The broker with this id.
---broker-defaults                What is set for all brokers.
+--broker-defaults                The cluster-wide broker defaults.
 --broker-logger <String>         The levels of this broker's loggers.
 --client <String>                The client id.
---client-defaults                Client ids without quotas of their own.
+--client-defaults                The default quotas of client ids.
 --client-metrics <String>        A subscription to client metrics.
---command-config <String>        File with properties of the client.
---delete-config <String>         Names of settings to take away, joined by commas.
+--command-config <String>        File of client properties.
+--delete-config <String>         Names of settings to remove, separated by commas.
 --describe                       Show settings.
---entity-default                 The default of the --entity-type before it.
---entity-name <String>           The name for the --entity-type before it.
+--entity-default                 The default entity of the preceding --entity-type.
+--entity-name <String>           The entity name for the preceding --entity-type.
 --entity-type <String>           topics, clients, users, brokers, broker-loggers, ips, client-metrics or groups.
---group <String>                 The group.
---help                           Show this.
---ip <String>                    The address.
---ip-defaults                    Addresses without quotas of their own.
---topic <String>                 The topic.
---user <String>                  The user.
---user-defaults                  Users without quotas of their own.
+--group <String>                 The group to describe or alter.
+--help                           Show this help.
+--ip <String>                    The IP address to describe or alter.
+--ip-defaults                    The default quotas of IP addresses.
+--topic <String>                 The topic to describe or alter.
+--user <String>                  The user to describe or alter.
+--user-defaults                  The default quotas of users.
 --version                        Show the version.
 """
 _FLAGS: Final = {
@@ -327,7 +327,7 @@ def _credential(mechanism: str, text: str) -> Credential:
     if found is None:
         raise ScriptFailure(f"Invalid credential property {mechanism}: write [iterations=N,password=PASSWORD]")
     if ",iterations=" in found["password"]:
-        warn("iterations= behind password= is part of the password, as for Apache's script; put it first")
+        warn("iterations= after password= is part of the password, as for Apache's script; put iterations= first")
     iterations = LEAST_ITERATIONS if found["iterations"] in (None, "-1") else int(found["iterations"])
     credential = Credential(Secret(found["password"]), mechanism, iterations)
     credential.check()

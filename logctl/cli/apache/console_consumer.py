@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 PURPOSE = "This tool helps to read data from Kafka topics and outputs it to standard output."
 OPTIONS = """
 --bootstrap-server <String>    A broker, as HOST:PORT. Required.
---command-config <String>      File with properties of the client.
+--command-config <String>      File of client properties.
 --command-property <String>    A property of the client, as name=value. May be repeated.
 --enable-systest-events        Not supported: it is for Apache's own tests.
 --formatter <String>           DefaultMessageFormatter or NoOpMessageFormatter.
@@ -32,18 +32,18 @@ OPTIONS = """
 --formatter-property <String>  print.key=true, print.offset=true, key.separator=:, ... May be repeated.
 --from-beginning               Begin with the first record, where the group has no offset.
 --group <String>               Read as a member of this group, and commit.
---help                         Show this.
+--help                         Show this help.
 --include <String>             A regular expression: all topics with matching names.
 --isolation-level <String>     read_committed or read_uncommitted, which is the default.
 --key-deserializer <String>    StringDeserializer, LongDeserializer, IntegerDeserializer, ...
---max-messages <Integer>       End after so many records.
---offset <String>              With --partition: earliest, latest or a number.
+--max-messages <Integer>       Exit after this number of records.
+--offset <String>              With --partition: the start offset, as earliest, latest or a number.
 --partition <Integer>          Only this partition.
 --property <String>            The older name of --formatter-property.
---skip-message-on-error        Go on after a record that a deserializer cannot read.
---timeout-ms <Long>            End when no record came for so long.
---topic <String>               What to read.
---value-deserializer <String>  As --key-deserializer.
+--skip-message-on-error        Skip a record that a deserializer cannot read.
+--timeout-ms <Long>            Exit when no record arrives for this many milliseconds.
+--topic <String>               Topic to read.
+--value-deserializer <String>  Value deserializer: StringDeserializer, LongDeserializer, IntegerDeserializer, ...
 --version                      Show the version.
 """
 _OLDER_NAME: Final = "Option --{old} is deprecated and will be removed in a future version. Use --{new} instead."

@@ -20,11 +20,11 @@ PURPOSE = "This tool helps to read data from standard input and publish it to Ka
 OPTIONS = """
 --batch-size <Integer>                  No effect: batches fill as input comes.
 --bootstrap-server <String>             A broker, as HOST:PORT. Required.
---command-config <String>               File with properties of the client.
+--command-config <String>               File of client properties.
 --command-property <String>             A property of the client, as name=value. May be repeated.
 --compression-codec [String]            none, gzip, snappy, lz4 or zstd; gzip without a value.
---help                                  Show this.
---line-reader <String>                  Only LineMessageReader is there, which is the default.
+--help                                  Show this help.
+--line-reader <String>                  Only LineMessageReader (the default) is supported.
 --max-block-ms <Long>                   No effect.
 --max-memory-bytes <Long>               No effect.
 --max-partition-memory-bytes <Integer>  No effect.
@@ -33,13 +33,13 @@ OPTIONS = """
 --property <String>                     The older name of --reader-property.
 --reader-config <String>                File with properties for reading lines.
 --reader-property <String>              parse.key=true, key.separator=:, parse.headers=true, null.marker=..., ...
---request-required-acks <String>        Replicas that must have a record: 0, 1 or all, which is the default.
+--request-required-acks <String>        Replicas that must acknowledge a record: 0, 1 or all, which is the default.
 --request-timeout-ms <Integer>          No effect.
 --retry-backoff-ms <Long>               No effect.
 --socket-buffer-size <Integer>          No effect.
 --sync                                  Wait for each record's acknowledgement, and fail at the first error.
 --timeout <Long>                        No effect.
---topic <String>                        Where to write. Required.
+--topic <String>                        Topic to write to. Required.
 --version                               Show the version.
 """
 _CODECS: Final = ("none", "gzip", "snappy", "lz4", "zstd")

@@ -23,31 +23,31 @@ OPTIONS = """
 --all-groups                 Every consumer group.
 --all-topics                 Every topic that the group has offsets in.
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
---by-duration <String>       Reset to the time so long ago: PT1H.
---command-config <String>    File with properties of the client.
+--by-duration <String>       Reset offsets to this duration before now: PT1H.
+--command-config <String>    File of client properties.
 --delete                     Delete groups.
 --delete-offsets             Delete the offsets of a group in some topics.
 --describe                   Show offsets and lag, the members, or the state of groups.
 --dry-run                    With --reset-offsets: only show the new offsets.
---execute                    With --reset-offsets: set them.
---export                     With --reset-offsets: print them as CSV.
+--execute                    With --reset-offsets: commit the new offsets.
+--export                     With --reset-offsets: print the new offsets as CSV.
 --from-file <String>         Reset to the offsets in a CSV file.
 --group <String>             The group's name. May be repeated.
---help                       Show this.
+--help                       Show this help.
 --list                       List the groups.
 --members                    With --describe: the members.
 --offsets                    With --describe: offsets and lag, which is the default.
 --reset-offsets              Set the offsets of groups without members.
---shift-by <Long>            Reset to so many records further, or back with a minus.
---state [String]             The state, with --describe or --list; with --list also only groups in these states.
+--shift-by <Long>            Shift offsets by this number; a negative number shifts back.
+--state [String]             With --describe or --list: show group states; a value filters --list by state.
 --timeout <Long>             Time limit in milliseconds; 60000 by default.
---to-current                 Reset to where the group is.
+--to-current                 Reset to the current committed offsets.
 --to-datetime <String>       Reset to a time: 2026-01-31T12:00:00.000.
---to-earliest                Reset to the first records there are.
---to-latest                  Reset to the end.
+--to-earliest                Reset to the earliest offsets.
+--to-latest                  Reset to the latest offsets.
 --to-offset <Long>           Reset to this offset.
 --topic <String>             A topic, or some of its partitions: orders:0,1. May be repeated.
---type [String]              With --list: the type; also only groups of these types.
+--type [String]              With --list: show group types; a value filters by type.
 --validate-regex <String>    Check a regular expression.
 --verbose                    With --describe: more columns.
 --version                    Show the version.

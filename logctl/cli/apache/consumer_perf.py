@@ -15,22 +15,22 @@ from logctl.errors import LogctlError
 PURPOSE = "This tool is used to verify the consumer performance."
 OPTIONS = """
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
---command-config <String>        File with properties of the client.
+--command-config <String>        File of client properties.
 --command-property <String>      A property of the client, as name=value. May be repeated.
 --date-format <String>           Not supported.
 --fetch-size <Integer>           No effect.
 --from-latest                    Not supported: partitions are read from their beginning.
 --group <String>                 No effect: no group is joined.
---help                           Show this.
---hide-header                    Leave out the titles.
+--help                           Show this help.
+--hide-header                    Do not print column headers.
 --include <String>               Not supported.
---num-records <Long>             How many records. Required.
+--num-records <Long>             Number of records to read. Required.
 --print-metrics                  Not supported.
 --reporting-interval <Long>      No effect.
 --show-detailed-stats            Not supported.
 --socket-buffer-size <Integer>   No effect.
 --timeout <Long>                 Milliseconds to wait for a record; 10000 by default.
---topic <String>                 What to read. Required.
+--topic <String>                 Topic to read. Required.
 --version                        Show the version.
 """
 _TITLES: Final = (

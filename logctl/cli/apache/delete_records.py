@@ -13,8 +13,8 @@ from logctl.errors import LogctlError, UsageError
 PURPOSE = "This tool helps to delete records of the given partitions down to the specified offset."
 OPTIONS = """
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
---command-config <String>    File with properties of the client.
---help                       Show this.
+--command-config <String>    File of client properties.
+--help                       Show this help.
 --offset-json-file <String>  File with the first offsets to keep. Required.
 --version                    Show the version.
 """

@@ -24,20 +24,20 @@ PURPOSE = (
 OPTIONS = """
 --cluster-metadata-decoder      Show records of the metadata log.
 --deep-iteration                Show each record, not only the batches.
---files <String>                The files, separated by commas. Required.
---help                          Show this.
---index-sanity-check            Of indexes: only the check that a broker makes at its start.
---key-decoder-class [String]    Only Apache's StringDecoder is there, the default.
---max-bytes <Integer>           Stop after so many bytes of a log.
+--files <String>                The files to dump, separated by commas. Required.
+--help                          Show this help.
+--index-sanity-check            Run only the index check that a broker runs at start-up.
+--key-decoder-class [String]    Only Apache's StringDecoder (the default) is supported.
+--max-bytes <Integer>           Stop after this many bytes of a log.
 --max-message-size <Integer>    No effect: batches of any size are read.
 --offsets-decoder               Show records of __consumer_offsets.
 --print-data-log                Show keys and values.
 --remote-log-metadata-decoder   Not supported.
 --share-group-state-decoder     Show records of __share_group_state.
---skip-record-metadata          Of each record show only key and value.
+--skip-record-metadata          Show only the key and value of each record.
 --transaction-log-decoder       Show records of __transaction_state.
---value-decoder-class [String]  Only Apache's StringDecoder is there, the default.
---verify-index-only             Of indexes: compare them with the log, and show only what differs.
+--value-decoder-class [String]  Only Apache's StringDecoder (the default) is supported.
+--verify-index-only             Compare indexes with the log, and show only mismatches.
 --version                       Show the version.
 """
 _DECODERS: Final = (

@@ -16,16 +16,16 @@ if TYPE_CHECKING:
 PURPOSE = """This tool manages feature flags in Kafka.
 usage: kafka-features --bootstrap-server HOST:PORT {describe,upgrade,downgrade,disable,version-mapping} ..."""
 OPTIONS = """
---bootstrap-controller <String>  Not supported: name a broker.
+--bootstrap-controller <String>  Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
---command-config <String>        File with properties of the client.
---dry-run                        Only check whether it can be done.
+--command-config <String>        File of client properties.
+--dry-run                        Validate the feature change without applying it.
 --feature <String>               A feature with its level: group.version=1. May be repeated.
---help, -h                       Show this.
+--help, -h                       Show this help.
 --metadata <String>              The older way to name a level of metadata.version.
 --node-id <Integer>              Not supported: `logctl node describe` shows the levels that a node supports.
---release-version <String>       The levels of this release: 4.3.
---unsafe                         With downgrade and disable: even if something is lost by it.
+--release-version <String>       Use the feature levels of this release: 4.3.
+--unsafe                         With downgrade and disable: proceed even if metadata is lost.
 --version                        Show the version.
 """
 COMMANDS: Final = {
@@ -50,7 +50,7 @@ def run(given: GivenOptions) -> int:
     if verb == "version-mapping":
         return _print_mapping(given.text("release-version"))
     if verb not in ("describe", *_VERBS):
-        raise ScriptFailure(f"kafka-features.sh {verb}: logctl has no replacement for this")
+        raise ScriptFailure(f"kafka-features.sh {verb}: logctl has no replacement for this subcommand")
     if "bootstrap-server" not in given:
         raise ScriptFailure("You must specify either --bootstrap-server or --bootstrap-controller.")
     with connected(given, "describeFeatures") as session:

@@ -16,12 +16,12 @@ from logctl.errors import LogctlError
 PURPOSE = "An interactive shell for getting topic-partition offsets."
 OPTIONS = """
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
---command-config <String>    File with properties of the client.
---exclude-internal-topics    Leave out the cluster's own topics.
---help                       Show this.
---partitions <String>        Numbers of partitions: 0,1. All by default.
+--command-config <String>    File of client properties.
+--exclude-internal-topics    Leave out internal topics.
+--help                       Show this help.
+--partitions <String>        Partition numbers: 0,1. All by default.
 --time <String>              A time in milliseconds since 1970, latest, earliest, max-timestamp, earliest-local, ...
---topic <String>             Names or regular expressions, joined by commas. All topics by default.
+--topic <String>             Topic names or regular expressions, joined by commas. All topics by default.
 --topic-partitions <String>  Topics with partitions: orders:0,payments:1-3,events:5-.
 --version                    Show the version.
 """

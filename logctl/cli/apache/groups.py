@@ -13,10 +13,10 @@ from logctl.errors import LogctlError
 PURPOSE = "This tool helps to list groups of all types."
 OPTIONS = """
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
---command-config <String>    File with properties of the client.
+--command-config <String>    File of client properties.
 --consumer                   Only groups of consumers, of both protocols.
 --group-type <String>        Only groups of this type: classic, consumer, share or streams.
---help                       Show this.
+--help                       Show this help.
 --list                       List the groups. Required.
 --protocol <String>          Only groups of this protocol type: consumer, connect, ...
 --share                      Only share groups.

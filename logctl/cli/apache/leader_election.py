@@ -21,12 +21,12 @@ PURPOSE = (
 OPTIONS = """
 --all-topic-partitions        Every partition of the cluster.
 --bootstrap-server <String>   A broker, as HOST:PORT. Required.
---command-config <String>     File with properties of the client.
+--command-config <String>     File of client properties.
 --election-type <String>      preferred, or unclean, which loses records. Required.
---help                        Show this.
+--help                        Show this help.
 --partition <Integer>         With --topic: the partition.
---path-to-json-file <String>  File with partitions.
---topic <String>              The topic.
+--path-to-json-file <String>  JSON file of the partitions to elect leaders for.
+--topic <String>              The topic to elect a leader in.
 --version                     Show the version.
 """
 _SCOPES: Final = ("topic", "all-topic-partitions", "path-to-json-file")

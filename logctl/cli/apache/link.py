@@ -18,7 +18,7 @@ from logctl.errors import Declined, UsageError
 _MARK: Final = "# Written by `logctl apache link`."
 _HELP = """Run Apache's scripts without a JVM: the same options, the same text, the same exit codes.
 
-The name of a script comes first, with or without .sh, and then everything that it takes.
+The name of a script comes first, with or without .sh, and then the script's arguments.
 
 \b
 Example:
@@ -45,7 +45,9 @@ def _runner(name: str) -> Callable[..., int]:
 
 
 def link_command(
-    directory: Annotated[Path, typer.Argument(metavar="DIR", help="Where to write them; made if need be.")],
+    directory: Annotated[
+        Path, typer.Argument(metavar="DIR", help="Directory for the executables; created if missing.")
+    ],
 ) -> None:
     """Write an executable for each of Apache's scripts, with and without .sh, which runs logctl instead.
 

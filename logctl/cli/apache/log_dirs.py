@@ -19,9 +19,9 @@ PURPOSE = "This tool helps to query log directory usage on the specified brokers
 OPTIONS = """
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
 --broker-list <String>       Only these brokers: 1,2.
---command-config <String>    File with properties of the client.
+--command-config <String>    File of client properties.
 --describe                   Show the directories as JSON. Required.
---help                       Show this.
+--help                       Show this help.
 --topic-list <String>        Only these topics: orders,payments.
 --version                    Show the version.
 """

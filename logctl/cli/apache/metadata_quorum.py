@@ -21,15 +21,15 @@ if TYPE_CHECKING:
 PURPOSE = """This tool describes kraft metadata quorum status.
 usage: kafka-metadata-quorum --bootstrap-server HOST:PORT {describe,add-controller,remove-controller} ..."""
 OPTIONS = """
---bootstrap-controller <String>         Not supported: name a broker.
+--bootstrap-controller <String>         Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>             A broker, as HOST:PORT. Required.
 --command-config <String>               The client's properties; with add-controller the new controller's.
---controller-directory-id, -d <String>  With remove-controller: the id of its log directory.
+--controller-directory-id, -d <String>  With remove-controller: the id of the controller's log directory.
 --controller-id, -i <Integer>           With remove-controller: the id of the node.
 --dry-run                               With add-controller and remove-controller: change nothing.
---help, -h                              Show this.
---human-readable                        With --replication: how long ago instead of times.
---replication                           With describe: how far each node is.
+--help, -h                              Show this help.
+--human-readable                        With --replication: show ages instead of timestamps.
+--replication                           With describe: show each node's metadata offset and lag.
 --status                                With describe: leader, voters and observers.
 --unregister                            Not supported: `logctl node decommission` unregisters a node.
 --version                               Show the version.

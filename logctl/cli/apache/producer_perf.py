@@ -19,19 +19,19 @@ if TYPE_CHECKING:
 PURPOSE = "This tool is used to verify the producer performance."
 OPTIONS = """
 --bootstrap-server <String>       A broker, as HOST:PORT; or bootstrap.servers among the properties.
---command-config <String>         File with properties of the client.
+--command-config <String>         File of client properties.
 --command-property <String>       Properties: acks=1 compression.type=lz4 batch.size=32768. Several may follow.
---help, -h                        Show this.
---num-records <Long>              How many records. Required.
---payload-delimiter <String>      No effect: it belongs to --payload-file.
+--help, -h                        Show this help.
+--num-records <Long>              Number of records to write. Required.
+--payload-delimiter <String>      No effect: --payload-file is not supported.
 --payload-file <String>           Not supported.
 --payload-monotonic               Not supported.
 --print-metrics                   Not supported.
 --producer-props <String>         The older name of --command-property.
 --record-size <Integer>           Bytes of each record. Required.
 --reporting-interval <Long>       Milliseconds between two lines of progress; 5000 by default.
---throughput <String>             Records a second; -1 for as many as can be. Required.
---topic <String>                  Where to write. Required.
+--throughput <String>             Records per second; -1 for no limit. Required.
+--topic <String>                  Topic to write to. Required.
 --transaction-duration-ms <Long>  Not supported.
 --transactional-id <String>       Not supported.
 --version                         Show the version.

@@ -21,24 +21,24 @@ if TYPE_CHECKING:
 PURPOSE = "This tool helps to move topic partitions between replicas."
 OPTIONS = """
 --additional                               With --execute: also while other partitions are moving.
---bootstrap-controller <String>            Not supported: name a broker.
+--bootstrap-controller <String>            Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>                A broker, as HOST:PORT. Required.
 --broker-list <String>                     With --generate: the brokers to use: 1,2,3.
 --cancel                                   Cancel the reassignments of a file.
---command-config <String>                  File with properties of the client.
---disable-rack-aware                       With --generate: do not look at racks.
---disallow-replication-factor-change       With --execute: refuse another number of replicas.
+--command-config <String>                  File of client properties.
+--disable-rack-aware                       With --generate: ignore racks.
+--disallow-replication-factor-change       With --execute: refuse to change the replication factor.
 --execute                                  Begin the reassignments of a file.
 --generate                                 Propose a reassignment of topics.
---help                                     Show this.
+--help                                     Show this help.
 --list                                     List the partitions that are moving.
 --preserve-throttles                       With --verify and --cancel: leave throttles as they are.
---reassignment-json-file <String>          Partitions with their replicas.
---replica-alter-log-dirs-throttle <Long>   With --execute: bytes a second between the directories of a broker.
---throttle <Long>                          With --execute: bytes a second that each broker may send and take for it.
+--reassignment-json-file <String>          JSON file of partitions and their target replicas.
+--replica-alter-log-dirs-throttle <Long>   With --execute: limit for moves between log directories, in bytes/s.
+--throttle <Long>                          With --execute: replication limit of each broker, in bytes/s.
 --timeout <Long>                           Milliseconds for moves between directories to begin; 10000 by default.
---topics-to-move-json-file <String>        With --generate: the topics.
---verify                                   Show how far the reassignments of a file are; at the end, remove throttles.
+--topics-to-move-json-file <String>        With --generate: JSON file of the topics to move.
+--verify                                   Show the status of a file's reassignments; remove throttles when done.
 --version                                  Show the version.
 """
 _ACTIONS: Final = ("generate", "execute", "verify", "cancel", "list")
@@ -247,7 +247,7 @@ def _rate(given: GivenOptions, name: str) -> int | None:
     """A negative rate means no throttle. Raises ScriptFailure for 0."""
     rate = given.number(name)
     if rate == 0:
-        raise ScriptFailure(f"With --{name} 0 no replica would arrive; -1 means no throttle", _REFUSED)
+        raise ScriptFailure(f"With --{name} 0 no replica could be copied; -1 means no throttle", _REFUSED)
     return None if rate is None or rate < 0 else rate
 
 

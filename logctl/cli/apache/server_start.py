@@ -11,8 +11,8 @@ from logctl.errors import LogctlError
 PURPOSE = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]*"
 OPTIONS = """
 --daemon               Not supported: use a service manager.
---help                 Show this.
---override <String>    A setting, as name=value, over those of the file. May be repeated.
+--help                 Show this help.
+--override <String>    A setting, as name=value, that overrides the file. May be repeated.
 --version              Show the version.
 """
 TAKES_WORDS = True

@@ -84,7 +84,7 @@ def run_script(words: Sequence[str]) -> int:
     except Exception as error:
         if os.environ.get("LOGCTL_DEBUG") == "1":
             raise
-        hint = "set LOGCTL_DEBUG=1 and repeat to see where, and please report that"
+        hint = "repeat with LOGCTL_DEBUG=1 to get a traceback, and please report the error"
         print(f"logctl failed in a way it did not expect: {type(error).__name__}: {error} ({hint})", file=sys.stderr)
         return 1
 
@@ -100,7 +100,7 @@ def _run(module: ScriptModule, words: Sequence[str]) -> int:
             return 0
         _check_support(table, given)
         if given.plain and not commands and not hasattr(module, "TAKES_WORDS"):
-            given.warnings.append("words that belong to no option have no effect; put a value with blanks in quotes")
+            given.warnings.append("arguments that belong to no option have no effect; quote values that contain spaces")
         code = module.run(given)
         for warning in () if code else given.warnings:
             print(f"WARNING: {warning}", file=sys.stderr)

@@ -17,10 +17,10 @@ OPTIONS = """
 --cluster-id, -t <String>           The id of the cluster. Required with format.
 --config, -c <String>               The node's server.properties. Required with format.
 --feature, -f <String>              Not supported: `kafka-features.sh upgrade` changes levels once the node runs.
---help, -h                          Show this.
+--help, -h                          Show this help.
 --ignore-formatted, -g              Accept directories that are formatted already.
 --initial-controllers, -I <String>  The first voters: 1@host:9093:DIRECTORY-ID,...
---no-initial-controllers, -N        The node will not vote, or join a quorum later.
+--no-initial-controllers, -N        Format without initial voters; the node can join a quorum later.
 --release-version, -r <String>      Not supported: `kafka-features.sh upgrade` changes levels once the node runs.
 --standalone, -s                    The node is the only voter.
 --version                           Show the version.
@@ -35,7 +35,7 @@ def run(given: GivenOptions) -> int:
         print(_random_id())
         return 0
     if given.plain[0] != "format":
-        raise ScriptFailure(f"kafka-storage.sh {given.plain[0]}: logctl has no replacement for this")
+        raise ScriptFailure(f"kafka-storage.sh {given.plain[0]}: logctl has no replacement for this subcommand")
     for name in ("cluster-id", "config"):
         if name not in given:
             raise Misused(f"kafka-storage: error: argument --{name} is required")

@@ -20,29 +20,29 @@ if TYPE_CHECKING:
 PURPOSE = "This tool helps to create, delete, describe, or change a topic."
 OPTIONS = """
 --alter                                        Give a topic more partitions.
---at-min-isr-partitions                        Describe partitions with as many in-sync replicas as they need.
+--at-min-isr-partitions                        Describe partitions with exactly min.insync.replicas in sync.
 --bootstrap-server <String>                    A broker, as HOST:PORT. Required.
---command-config <String>                      File with properties of the client.
+--command-config <String>                      File of client properties.
 --config <String>                              With --create: a setting, as name=value. May be repeated.
 --create                                       Create a topic.
 --delete                                       Delete topics.
 --delete-config <String>                       No effect: use kafka-configs.
 --describe                                     Show topics with their partitions.
---exclude-internal                             Leave out the cluster's own topics.
---help                                         Show this.
---if-exists                                    Accept a topic that does not exist.
---if-not-exists                                Accept a topic that exists already.
+--exclude-internal                             Leave out internal topics.
+--help                                         Show this help.
+--if-exists                                    Do not fail if the topic does not exist.
+--if-not-exists                                Do not fail if the topic exists already.
 --list                                         List the names of topics.
 --partition-size-limit-per-response <Integer>  No effect.
---partitions <Integer>                         How many partitions the topic is to have.
+--partitions <Integer>                         Total number of partitions of the topic.
 --replica-assignment <String>                  Brokers of each partition: 1:2,2:3.
 --replication-factor <Integer>                 Replicas of each partition.
---topic <String>                               A name; a regular expression too, except with --create.
+--topic <String>                               Topic name, or (except with --create) a regular expression.
 --topic-id <String>                            With --describe: the topic with this id.
 --topics-with-overrides                        Describe topics that have settings of their own.
 --unavailable-partitions                       Describe partitions without a leader.
---under-min-isr-partitions                     Describe partitions with fewer in-sync replicas than they need.
---under-replicated-partitions                  Describe partitions that lack an in-sync replica.
+--under-min-isr-partitions                     Describe partitions with fewer than min.insync.replicas in sync.
+--under-replicated-partitions                  Describe partitions with a replica that is out of sync.
 --version                                      Show the version.
 """
 _ACTIONS: Final = ("create", "list", "alter", "describe", "delete")

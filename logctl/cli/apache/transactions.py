@@ -22,18 +22,18 @@ usage: kafka-transactions.sh --bootstrap-server HOST:PORT
 OPTIONS = """
 --bootstrap-server <String>          A broker, as HOST:PORT. Required.
 --broker-id <Integer>                With describe-producers and find-hanging: ask this broker.
---command-config <String>            File with properties of the client.
+--command-config <String>            File of client properties.
 --coordinator-epoch <Integer>        No effect: --start-offset identifies the transaction.
 --duration-filter <Long>             With list: only transactions open for more milliseconds than this.
---help, -h                           Show this.
---max-transaction-timeout <Integer>  With find-hanging: only transactions older than so many minutes; 15 by default.
+--help, -h                           Show this help.
+--max-transaction-timeout <Integer>  With find-hanging: only transactions older than this many minutes; 15 by default.
 --partition <Integer>                The partition.
 --producer-epoch <Integer>           No effect: --start-offset identifies the transaction.
 --producer-id <Long>                 No effect: --start-offset identifies the transaction.
---start-offset <Long>                With abort: where the transaction begins.
+--start-offset <Long>                With abort: the first offset of the transaction.
 --topic <String>                     The topic.
 --transactional-id <String>          With describe: the transactional id.
---transactional-id-pattern <String>  With list: a regular expression.
+--transactional-id-pattern <String>  With list: only transactional ids that match this regular expression.
 --transactionalId <String>           With forceTerminateTransaction: the transactional id.
 --version, -v                        Show the version.
 """

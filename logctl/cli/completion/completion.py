@@ -64,12 +64,14 @@ def register(app: typer.Typer) -> None:
 
 
 def completion_command(
-    shell: Annotated[Shell, typer.Argument(metavar="bash|zsh|fish", help="The shell.")],
+    shell: Annotated[
+        Shell, typer.Argument(metavar="bash|zsh|fish", help="The shell to print the completion script for.")
+    ],
 ) -> None:
-    """Print what makes a shell complete commands, options and the names of topics, groups, brokers and settings.
+    """Print a shell completion script for commands, options and the names of topics, groups, brokers and settings.
 
     \b
-    Examples, to be kept for every shell to come, and for this one alone:
+    Examples, three permanent installations and one for the current shell:
       logctl completion bash > ~/.local/share/bash-completion/completions/logctl
       logctl completion zsh > "${fpath[1]}/_logctl"
       logctl completion fish > ~/.config/fish/completions/logctl.fish

@@ -11,21 +11,30 @@ from logctl.errors import UsageError
 if TYPE_CHECKING:
     from logctl.admin.configs.named import Named
 
-Topics = Annotated[list[str] | None, typer.Option("--topic", metavar="NAME", help="Of this topic. May be repeated.")]
+Topics = Annotated[
+    list[str] | None, typer.Option("--topic", metavar="NAME", help="Select this topic's settings. May be repeated.")
+]
 TopicsMatching = Annotated[
     list[str] | None,
-    typer.Option("--topics-matching", metavar="PATTERN", help="Of every topic that matches this shell pattern."),
+    typer.Option("--topics-matching", metavar="PATTERN", help="Select all topics that match this shell pattern."),
 ]
-Brokers = Annotated[list[str] | None, typer.Option("--broker", metavar="ID", help="Of this broker. May be repeated.")]
+Brokers = Annotated[
+    list[str] | None, typer.Option("--broker", metavar="ID", help="Select this broker's settings. May be repeated.")
+]
 AllBrokers = Annotated[
-    bool, typer.Option("--broker-defaults", help="Made for all brokers; what a broker has of its own comes first.")
+    bool,
+    typer.Option(
+        "--broker-defaults", help="Select the cluster-wide broker defaults, which per-broker settings override."
+    ),
 ]
-Groups = Annotated[list[str] | None, typer.Option("--group", metavar="NAME", help="Of this group. May be repeated.")]
+Groups = Annotated[
+    list[str] | None, typer.Option("--group", metavar="NAME", help="Select this group's settings. May be repeated.")
+]
 Metrics = Annotated[
-    list[str] | None, typer.Option("--client-metrics", metavar="NAME", help="Of this subscription to client metrics.")
+    list[str] | None, typer.Option("--client-metrics", metavar="NAME", help="Select this client metrics subscription.")
 ]
 Loggers = Annotated[
-    list[str] | None, typer.Option("--broker-logger", metavar="ID", help="Levels of the loggers of this broker.")
+    list[str] | None, typer.Option("--broker-logger", metavar="ID", help="Select this broker's logger levels.")
 ]
 EntityType = Annotated[str | None, typer.Option("--entity-type", hidden=True)]
 EntityNames = Annotated[list[str] | None, typer.Option("--entity-name", hidden=True)]
@@ -92,17 +101,20 @@ def with_apache_flags(
     elif entity_default:
         arguments["broker_defaults"] = True
     else:
-        raise UsageError(f"every {kind} would be changed", "name those that are meant, with --entity-name")
+        raise UsageError(f"every {kind} would be changed", "name the entities to change with --entity-name")
     return arguments
 
 
 def _apache_kind(entity_type: str | None, entity_default: bool) -> str:
     """The kind of entity that --entity-type names. Raises UsageError."""
     if entity_type in _ELSEWHERE:
-        raise UsageError(f"--entity-type {entity_type}: that is looked after by {_ELSEWHERE[entity_type]}")
+        raise UsageError(f"--entity-type {entity_type} is managed with {_ELSEWHERE[entity_type]}")
     kind = _APACHE_TYPES.get(entity_type or "")
     if kind is None:
-        raise UsageError(f"--entity-type {entity_type or '?'}: it is one of {', '.join(_APACHE_TYPES)}")
+        raise UsageError(f"--entity-type {entity_type or '?'}: expected one of {', '.join(_APACHE_TYPES)}")
     if entity_default and kind != "broker":
-        raise UsageError(f"--entity-default: there are no defaults of {entity_type}", "brokers alone have some")
+        raise UsageError(
+            f"--entity-default: {entity_type} have no default entity",
+            "use --entity-default only with --entity-type brokers",
+        )
     return kind

@@ -27,7 +27,7 @@ class FailOn(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum a
 
 
 LagLimit = Annotated[
-    str | None, typer.Option("--lag", metavar="'>N'", help="Only groups with such a total lag: '>1000', '<=10'.")
+    str | None, typer.Option("--lag", metavar="'>N'", help="Only groups whose total lag matches: '>1000', '<=10'.")
 ]
 TimeLagLimit = Annotated[
     str | None,
@@ -36,7 +36,7 @@ TimeLagLimit = Annotated[
     ),
 ]
 FailOnVerdict = Annotated[
-    FailOn | None, typer.Option("--fail-on", help="End with 1 when a group has this verdict or a worse one.")
+    FailOn | None, typer.Option("--fail-on", help="Exit with code 1 when a group has this verdict or a worse one.")
 ]
 
 
@@ -87,7 +87,7 @@ def _limit(flag: str, text: str | None, parse: Callable[[str], float]) -> Callab
         return None
     found = re.fullmatch(r"\s*(>=|<=|>|<|)\s*(\S+)\s*", text)
     if found is None:
-        raise UsageError(f"{flag} {text!r}: a comparison was expected", f"write it in quotes: {flag} '>1000'")
+        raise UsageError(f"{flag} {text!r}: a comparison was expected", f"quote the comparison: {flag} '>1000'")
     compare, limit = _COMPARISONS[found[1]], parse(found[2])
     return lambda value: compare(value, limit)
 
@@ -95,7 +95,7 @@ def _limit(flag: str, text: str | None, parse: Callable[[str], float]) -> Callab
 def _count(text: str) -> float:
     digits = text.replace(",", "").replace("_", "")
     if not (digits.isascii() and digits.isdigit()):
-        raise UsageError(f"--lag {text}: a number of records was expected", "write it in quotes: --lag '>1000'")
+        raise UsageError(f"--lag {text}: a number of records was expected", "quote the comparison: --lag '>1000'")
     return int(digits)
 
 

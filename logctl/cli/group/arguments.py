@@ -13,21 +13,24 @@ if TYPE_CHECKING:
     from logctl.admin.groups.groups import GroupSelection
 
 Patterns = Annotated[
-    list[str] | None, typer.Argument(metavar="[GROUP]...", help="Names or shell patterns ('order*'); all by default.")
+    list[str] | None,
+    typer.Argument(metavar="[GROUP]...", help="Group names or shell patterns ('order*'). Default: all groups."),
 ]
 Named = Annotated[
     list[str] | None,
-    typer.Option("--group", metavar="GROUP", help="A name, as kafka-consumer-groups takes it. May be repeated."),
+    typer.Option("--group", metavar="GROUP", help="A group name, as in kafka-consumer-groups. May be repeated."),
 ]
 AllGroups = Annotated[
-    bool, typer.Option("--all-groups", help="All of them, which is the default; as kafka-consumer-groups takes it.")
+    bool, typer.Option("--all-groups", help="Select all groups (the default), as in kafka-consumer-groups.")
 ]
 States = Annotated[
     str | None, typer.Option("--state", metavar="STATE,...", help="Only groups in these states: stable, empty, ...")
 ]
 Kinds = Annotated[
     str | None,
-    typer.Option("--type", "--group-type", metavar="TYPE,...", help="Only these: classic, consumer, share, streams."),
+    typer.Option(
+        "--type", "--group-type", metavar="TYPE,...", help="Only these group types: classic, consumer, share, streams."
+    ),
 ]
 Topics = Annotated[
     list[str] | None,
@@ -59,5 +62,5 @@ def _words(text: str | None, flag: str, noun: str, known: Sequence[str]) -> tupl
     words = tuple(word.strip().lower() for word in (text or "").split(",") if word.strip())
     for word in words:
         if word not in map(str.lower, known):
-            raise UsageError(f"{flag} {word}: there is no such {noun}", f"there are {', '.join(known)}")
+            raise UsageError(f"{flag} {word}: there is no such {noun}", f"choose from: {', '.join(known)}")
     return words

@@ -17,9 +17,12 @@ def reset_flags(
     arguments: dict[str, Any],
     *,
     export: Annotated[
-        bool, typer.Option("--export", help="Print where the groups would be as CSV, for --from-file; change nothing.")
+        bool, typer.Option("--export", help="Print the new offsets as CSV, for --from-file; change nothing.")
     ] = False,
-    to_file: Annotated[str | None, typer.Option("--to-file", metavar="FILE", help="As --export, into a file.")] = None,
+    to_file: Annotated[
+        str | None,
+        typer.Option("--to-file", metavar="FILE", help="Write the new offsets to this CSV file; change nothing."),
+    ] = None,
     verb: Annotated[bool, typer.Option("--reset-offsets", hidden=True)] = False,
 ) -> dict[str, Any] | ExportOffsets:
     """Write the offsets instead of setting them. --reset-offsets is how Apache's tool names the verb."""
@@ -36,7 +39,7 @@ def delete_offsets_flags(
     """The group as kafka-consumer-groups takes it, which may be repeated there."""
     groups = list(dict.fromkeys([*([arguments["group"]] if arguments["group"] else []), *(named or ())]))
     if len(groups) > 1:
-        raise UsageError(f"offsets are deleted of one group at a time, not of {len(groups)}")
+        raise UsageError(f"offsets can be deleted for one group at a time, but {len(groups)} groups were given")
     return {**arguments, "group": groups[0] if groups else None}
 
 
@@ -62,5 +65,5 @@ class ExportOffsets(NamedTuple):
                 file.write(text)
         except OSError as error:
             raise UsageError(f"--to-file {self.path}: {error}") from None
-        output.note(f"wrote {len(text.splitlines())} positions to {self.path}")
+        output.note(f"wrote {len(text.splitlines())} offsets to {self.path}")
         raise typer.Exit(0)

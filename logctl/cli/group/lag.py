@@ -24,18 +24,20 @@ if TYPE_CHECKING:
 
 
 Summary = Annotated[
-    bool, typer.Option("--summary", help="A row for each group, the worst first, without its partitions.")
+    bool, typer.Option("--summary", help="Show one row per group instead of per partition, the worst group first.")
 ]
 Times = Annotated[
     bool | None,
     typer.Option(
         "--time/--no-time",
-        help="Read the oldest unread record of each lagging partition, for its age. By default: when few lag.",
+        help="Show time lag by reading each partition's oldest unread record. Default: on if few partitions lag.",
     ),
 ]
 Span = Annotated[
     str | None,
-    typer.Option("--for", metavar="DURATION", help="Observe for this long before the verdict, a dozen times or more."),
+    typer.Option(
+        "--for", metavar="DURATION", help="Sample the lag for this long, at least 12 times, before the verdict."
+    ),
 ]
 Patience = Annotated[
     str,
@@ -63,14 +65,14 @@ def lag_command(
 ) -> Look:
     """Show how many records groups have not read, how old these are, and whether the groups keep up.
 
-    The end is the last stable offset, so a group that has read everything shows 0 on transactional topics too. Records
-    behind an open transaction are counted apart, since a read_uncommitted consumer still has to read them. A partition
-    without a commit shows '-' and counts for nothing in the total. One look shows whether everything is read and
-    whether a member reads; rates, the time to catch up and the other verdicts take several: --for or --watch. Replaces
-    kafka-consumer-groups --describe.
+    Lag is measured to the last stable offset, so a group that has read everything shows 0 on transactional topics too.
+    Records behind an open transaction are counted separately, since a read_uncommitted consumer still has to read them.
+    A partition without a commit shows '-' and is left out of the total. One sample shows whether everything is read and
+    whether a member reads; rates, the time to catch up and the other verdicts need several samples: --for or --watch.
+    Replaces kafka-consumer-groups --describe.
 
-    With --fail-on the exit code is 0 when no such group was found, 1 when there is one, 4 when part of the cluster did
-    not answer, and 7 when none did.
+    With --fail-on the exit code is 0 when no group has that verdict or a worse one, 1 when a group does, 4 when part of
+    the cluster did not answer, and 7 when no broker answered.
 
     \b
     Examples, the second for an alert:
@@ -140,7 +142,7 @@ def _look_for(session: Session, monitor: LagMonitor, span_s: float, times: bool 
             monitor.look(session.cluster, session.renewed().deadline, False)
             left_s = span_s - (time.monotonic() - began_s)
             if progress.due():
-                progress.show_line(f"looking for {left_s:.0f} s more")
+                progress.show_line(f"sampling the lag for {left_s:.0f} s more")
             time.sleep(max(0.0, began_s + span_s * (number + 1) / (looks - 1) - time.monotonic()))
     finally:
         progress.clear()

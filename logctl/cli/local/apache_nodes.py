@@ -64,14 +64,15 @@ def engine_for(folder: Path, named: str | None, flags: ApacheFlags) -> str:
     """Which engine the nodes of the folder are to run with: the one named, else the stored one. Raises
     UsageError and Declined when that cannot be."""
     if named is not None and named not in ENGINES:
-        raise UsageError(f"--engine is logctl or apache, not {named!r}")
+        raise UsageError(f"--engine must be logctl or apache, not {named!r}")
     remembered = local_nodes.engine_of(folder)
     engine = named or remembered
     others = [node for node in local_nodes.nodes_in(folder) if node.is_running and node.engine != engine]
     if others:
         raise Declined(
             f"node {others[0].node_id} runs with {NAMES[others[0].engine]} in {folder}",
-            f"two engines cannot share a directory at once: stop it first with `logctl down{local_nodes.data_flag(folder)}`",
+            "two engines cannot share a directory at once: stop the node first with `logctl "
+            f"down{local_nodes.data_flag(folder)}`",
         )
     if engine == "logctl":
         _check_bundled(flags)
@@ -91,7 +92,7 @@ def _refuse_several_bundled(folder: Path) -> None:
         raise UsageError(
             f"the data in {folder} belongs to {len(bundled.members)} nodes of the bundled engine, and only the"
             " directory of a single node can change engines",
-            f"start them with `logctl up{local_nodes.data_flag(folder)}`, or use another --data folder",
+            f"start the nodes with `logctl up{local_nodes.data_flag(folder)}`, or use another --data folder",
         )
 
 
@@ -100,7 +101,9 @@ def _check_bundled(flags: ApacheFlags) -> None:
         raise UsageError(f"--nodes {flags.nodes}: a cluster has at least one node")
     flags = flags._replace(nodes=None)
     if flags.given():
-        raise UsageError(f"{flags.given()[0]} is for Apache Kafka's nodes", "add --engine apache, or leave it out")
+        raise UsageError(
+            f"{flags.given()[0]} applies only to Apache Kafka nodes", "add --engine apache, or leave out the option"
+        )
 
 
 def _back_to_bundled(folder: Path) -> None:
@@ -112,13 +115,14 @@ def _back_to_bundled(folder: Path) -> None:
     assert before is not None
     if len(before.members) > 1:
         raise UsageError(
-            f"the data in {folder} belongs to {len(before.members)} nodes of Apache Kafka, and only the directory of a "
-            "single node can change hands",
-            f"start them with `logctl up --engine apache{local_nodes.data_flag(folder)}`, or use another --data folder",
+            f"the data in {folder} belongs to {len(before.members)} nodes of Apache Kafka, and only the directory of "
+            "a single node can change engines",
+            f"start the nodes with `logctl up --engine apache{local_nodes.data_flag(folder)}`, or use another --data "
+            "folder",
         )
     layout.save(folder, replace(before, engine="logctl"))
     back = f"logctl up --engine apache{local_nodes.data_flag(folder)}"
-    note(f"the data in {folder} goes from Apache Kafka to the bundled engine; back with `{back}`")
+    note(f"switching the data in {folder} from Apache Kafka to the bundled engine; switch back with `{back}`")
 
 
 # -- up ----------------------------------------------------------------------------------------------------------------
@@ -266,7 +270,7 @@ def _cluster_there(folder: Path, before: ApacheLayout | None) -> str | None:
         from logctl.cli.shell.output import note
 
         back = f"logctl up --engine logctl{local_nodes.data_flag(folder)}"
-        note(f"the data in {folder} goes to Apache Kafka; back with `{back}`")
+        note(f"switching the data in {folder} to Apache Kafka; switch back with `{back}`")
     return properties.get("cluster.id")
 
 
@@ -306,7 +310,7 @@ def start_member(folder: Path, node_id: int, asked: StartFlags, detach: bool, wa
         raise no_such_node(folder, node_id, ids)
     wanted = wanted._replace(members=[member for member in wanted.members if member.node_id == node_id])
     if not wanted.members:
-        note(f"node {node_id} runs already")
+        note(f"node {node_id} is already running")
     if wanted.members and detach:
         _start_in_background(folder, wanted, wait_s)
     elif wanted.members:
@@ -321,7 +325,8 @@ def start_by_config(config: str, settings: Sequence[ConfigFileEntry], form: str,
     log_dir = laid.log_dirs[0]
     if not laid.cluster_id:
         raise UsageError(
-            f"{log_dir} has no meta.properties", "prepare it with `logctl node format --engine apache --config FILE`"
+            f"{log_dir} has no meta.properties",
+            "format the directory with `logctl node format --engine apache --config FILE`",
         )
     have_artifacts(laid.version, laid.kafka_home)
     attend(ApacheNodes(log_dir.parent, laid, _log_to_stderr(form), diary=False), laid.members)

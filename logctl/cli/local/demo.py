@@ -33,7 +33,7 @@ class DemoCluster:
 
         self.folder = Path(tempfile.mkdtemp(prefix="logctl-demo-"))
         self.on_progress: Callable[[str], object] = lambda sentence: None
-        self.sentence = f"{NODES} nodes are being started in {self.folder}"
+        self.sentence = f"starting {NODES} nodes in {self.folder}"
         ports = [str(free_port(0)) for _ in range(NODES)]
         self.addresses = ",".join(f"127.0.0.1:{port}" for port in ports)
         self._ready = threading.Event()

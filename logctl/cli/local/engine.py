@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 
 def register(app: typer.Typer) -> None:
     """Add `logctl engine`."""
-    engine = typer.Typer(no_args_is_help=True, help="Put the other engine, Apache Kafka, on this machine; look at it.")
+    engine = typer.Typer(
+        no_args_is_help=True, help="List the broker engines on this machine, and install Apache Kafka."
+    )
     engine.command("install")(install_command)
     engine.command("list")(list_command)
     engine.command("ls", hidden=True)(list_command)
@@ -33,11 +35,11 @@ class ListedEngine(TypedDict):
     engine: Annotated[str, "logctl (bundled) or apache"]
     version: str
     state: Annotated[str, "ready, no-java or damaged"]
-    trouble: Annotated[str | None, "why it cannot be used"]
+    trouble: Annotated[str | None, "why the engine cannot be used"]
     source: Annotated[str, "bundled, maven or distribution"]
-    path: Annotated[str | None, "the folder with its jars, or the unpacked distribution"]
+    path: Annotated[str | None, "the folder with the engine's jars, or the unpacked distribution"]
     size_bytes: int | None
-    java: Annotated[str | None, "the java that runs it"]
+    java: Annotated[str | None, "the Java executable that runs the engine"]
     java_version: int | None
 
 
@@ -64,7 +66,7 @@ LISTED = Listing(
 
 @telling(LISTED)
 def list_command(session: None) -> View:
-    """List the engines that are on this machine, where they lie, and which Java runs them.
+    """List the engines installed on this machine, with their paths and Java runtimes.
 
     \b
     Example:
@@ -95,7 +97,7 @@ def list_command(session: None) -> View:
             }
         )
     if len(items) == 1:
-        note(f"Apache Kafka is not here yet: `logctl engine install apache` fetches version {apache.VERSION}")
+        note(f"Apache Kafka is not installed: `logctl engine install apache` fetches version {apache.VERSION}")
         if trouble:
             note(trouble)
     return LISTED.view(items)
@@ -118,22 +120,24 @@ def _bundled(version: str) -> ListedEngine:
 
 def install_command(
     engine: Annotated[str, typer.Argument(metavar="ENGINE", help="apache.")],
-    version: Annotated[str | None, typer.Option("--version", metavar="X.Y.Z", help="Without it: 4.4.0.")] = None,
+    version: Annotated[
+        str | None, typer.Option("--version", metavar="X.Y.Z", help="Apache Kafka version to install. Default: 4.4.0.")
+    ] = None,
     kafka_home: Annotated[
         Path | None,
         typer.Option("--kafka-home", metavar="DIR", help="Use an unpacked distribution instead of Maven's artifacts."),
     ] = None,
 ) -> None:
-    """Put Apache Kafka's artifacts into the user's data folder with Maven, for `logctl up --engine apache`.
+    """Download Apache Kafka's artifacts into the user's data folder with Maven, for `logctl up --engine apache`.
 
-    What is there already stays; what was left half done is begun anew.
+    A complete installation is kept; an incomplete installation is repeated.
 
     \b
     Example:
       logctl engine install apache
     """
     if engine != "apache":
-        raise UsageError(f"there is nothing to install for {engine!r}", "the engine to install is called apache")
+        raise UsageError(f"there is nothing to install for {engine!r}", "run `logctl engine install apache`")
     from logctl.engine import apache
 
     jdk = apache.jdk()
@@ -166,7 +170,7 @@ def fetch_with_progress(version: str) -> None:
     """Let Maven fetch that version, and report the progress."""
     from logctl.engine import apache
 
-    note(f"Apache Kafka {version} is not here yet: Maven fetches it, some 120 MB")
+    note(f"Apache Kafka {version} is not installed: downloading about 120 MB with Maven")
     progress, count = Progress(), 0
 
     def count_file(name: str) -> None:

@@ -135,7 +135,7 @@ def sweep() -> None:
     from logctl.engine.process import ephemeral
 
     for path in ephemeral.sweep():
-        print(f"removed {path}: an ephemeral node that was killed had left it", file=sys.stderr)
+        print(f"removed {path}, left behind by an ephemeral node that was killed", file=sys.stderr)
 
 
 def run_config(config: str, settings: Sequence[str], log_format: str, *, as_in_file: bool = False) -> None:

@@ -44,15 +44,15 @@ def options_of_first(folder: Path, node: LocalNode, asked: StartFlags, chosen: S
     if "listeners" in chosen.options.settings:
         raise UsageError(
             "the setting listeners holds the address of a single node, and each of several nodes needs its own",
-            "drop it with `--unset listeners`, and give the first port with --port",
+            "remove the setting with `--unset listeners`, and give the first port with --port",
         )
     port = chosen.options.port or DEFAULT_PORT
     if node.is_running:
         if node.diary is None or not node.addresses:
             raise Declined(
-                f"node {node.node_id} runs in the foreground of process {node.pid}, and has to be started anew to be"
-                " reached by other nodes",
-                "stop it there, then repeat this command",
+                f"node {node.node_id} runs in the foreground of process {node.pid}, and must be restarted so that "
+                "other nodes can reach it",
+                "stop the foreground node, then repeat this command",
             )
         port = int(node.addresses[0].rpartition(":")[2])
         refuse_other_port(folder, asked.port, port)
@@ -80,8 +80,8 @@ def refuse_lost_quorum(folder: Path, layout: ClusterLayout) -> None:
     fixed = [member.node_id for member in layout.members if not member.joined]
     if layout.growing and len(fixed) == 1 and identity_of(local_nodes.log_dir_of(folder, fixed[0])) is None:
         raise OperationFailed(
-            f"{local_nodes.log_dir_of(folder, fixed[0])} is gone, which holds the only copy of the cluster's metadata",
-            "restore it from a backup, or begin anew in another --data folder",
+            f"{local_nodes.log_dir_of(folder, fixed[0])} is missing, and held the only copy of the cluster's metadata",
+            "restore the directory from a backup, or start a new cluster in another --data folder",
         )
 
 

@@ -80,7 +80,7 @@ def start(folder: Path, count: int | None, asked: StartFlags, wait_s: float, *, 
     for member in layout.members:
         start_of(folder, layout, member, chosen.entries(member.node_id))  # checks settings before anything is written
         if member.node_id in ids:
-            note(f"node {member.node_id} runs already at 127.0.0.1:{member.port}")
+            note(f"node {member.node_id} is already running at 127.0.0.1:{member.port}")
     stopped = [member.node_id for member in layout.members if member.node_id not in ids]
     _start_members(folder, with_free_ports(layout, ids), stopped, asked, chosen, wait_s, detach=detach)
 
@@ -104,7 +104,7 @@ def _start_beside(
         start_of(folder, layout, member, chosen.entries(member.node_id))
     layout = with_free_ports(layout, [single.node_id] if single.is_running else [])
     if single.is_running:
-        note("node 1 is started anew, so that other nodes can reach it; like it, they run in the background")
+        note("restarting node 1 so that other nodes can reach it; all nodes will run in the background")
         stop_together([single], wait_s)
         detach = True
     growth.keep_settings_of_first(folder)
@@ -122,7 +122,7 @@ def start_member(folder: Path, node_id: int, asked: StartFlags, wait_s: float, *
     if node_id not in ids:
         raise no_such_node(folder, node_id, ids)
     if local_nodes.describe(local_nodes.log_dir_of(folder, node_id)).is_running:
-        note(f"node {node_id} runs already")
+        note(f"node {node_id} is already running")
         return
     layout = with_free_ports(layout, [one for one in ids if one != node_id])
     _start_members(folder, layout, [node_id], asked, choose(folder, asked), wait_s, detach=detach)
@@ -170,8 +170,8 @@ def _start_members(
         growth.give_votes(folder, patience_s)
         for member in emptied:
             note(
-                f"node {member.node_id} began with an empty directory: it copies its replicas, and votes again once it"
-                " has caught up; `logctl cluster quorum` shows that"
+                f"node {member.node_id} began with an empty directory: it copies its replicas, and votes again once "
+                "it has caught up; `logctl cluster quorum` shows the progress"
             )
         note(next_steps(folder, starts[0].node.addresses))
         if not detach:
@@ -201,8 +201,8 @@ def _layout(folder: Path, layout: ClusterLayout | None, count: int | None, port:
     if count is not None and count < have:
         last = layout.members[-1].node_id
         raise UsageError(
-            f"the folder {folder} holds {have} nodes, and --nodes {count} would leave some out with the data they hold",
-            f"take them out one by one: `logctl node decommission {last} --drain{local_nodes.data_flag(folder)}`",
+            f"the folder {folder} holds {have} nodes, and --nodes {count} would drop some nodes and their data",
+            f"remove nodes one by one: `logctl node decommission {last} --drain{local_nodes.data_flag(folder)}`",
         )
     return layout if count is None else _grown(layout, count)
 

@@ -77,11 +77,11 @@ class RehearsedCluster(NamedTuple):
             from logctl.admin.nodes.restart import start_node
 
             start_node(self.folder, fault.node_id, _START_TIMEOUT_S)
-            return f"node {fault.node_id} is started"
+            return f"started node {fault.node_id}"
         if node.pid is not None and node.pid > 0:
             os.kill(node.pid, signal.SIGKILL)
             self._wait_until_missed(fault.node_id)
-        return f"node {fault.node_id} is killed"
+        return f"killed node {fault.node_id}"
 
     def _wait_until_missed(self, node_id: int) -> None:
         """Until the cluster has noticed: the step would see it as it was before."""
@@ -99,8 +99,8 @@ def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
     seen = observe(session.cluster, Wants(None, configs=True), session.deadline)
     if len(seen.brokers) > LARGEST:
         raise Declined(
-            f"the cluster has {len(seen.brokers)} brokers, and a rehearsal {LARGEST} at most",
-            "`logctl playbook plan` shows what would be done",
+            f"the cluster has {len(seen.brokers)} brokers, but a rehearsal supports {LARGEST} at most",
+            "run `logctl playbook plan` to preview the steps instead",
         )
     hosts = known_hosts_of(session.context)
     before = dict(os.environ)
@@ -143,7 +143,7 @@ def _start(folder: Path, seen: Snapshot, reading: int | None) -> str:
     from logctl.local.local_cluster import save_layout
 
     ids = sorted(seen.brokers)
-    note(f"the cluster is played by {counted(len(ids), 'node')} in {folder.parent}")
+    note(f"rehearsing on {counted(len(ids), 'node')} in {folder.parent}")
     layout = new_layout(folder, len(ids), _first_port(len(ids)), new_cluster_id())
     layout = layout._replace(
         members=tuple(member._replace(node_id=node_id) for member, node_id in zip(layout.members, ids, strict=True))
@@ -186,7 +186,7 @@ def _create_topics(session: Session, seen: Snapshot) -> None:
     ]
     if wanted:
         _carry_out(session, CombinedOperation(f"create {len(wanted)} topics", tuple(wanted)))
-    note(f"{counted(len(wanted), 'topic')} as in the real cluster, without records")
+    note(f"created {counted(len(wanted), 'topic')} as in the real cluster, without records")
 
 
 def _create_users(session: Session, real: Session) -> None:
@@ -194,7 +194,7 @@ def _create_users(session: Session, real: Session) -> None:
     try:
         users = list_users(real.cluster, real.deadline).users
     except LogctlError as error:
-        note(f"without the users of the real cluster: {error.message}")
+        note(f"rehearsing without the users of the real cluster: {error.message}")
         return
     for user in users:
         operation: type[CreateUser | AlterUser] = CreateUser
@@ -226,9 +226,9 @@ def check_rehearsal(
     nodes = sorted(session.cluster.brokers)
     for fault in faults:
         if fault.step not in steps:
-            raise UsageError(f"there is no step {fault.step}", f"there are {', '.join(steps)}")
+            raise UsageError(f"there is no step {fault.step}", f"steps of the playbook: {', '.join(steps)}")
         if fault.node_id not in nodes:
-            raise UsageError(f"there is no node {fault.node_id}", f"there are {', '.join(map(str, nodes))}")
+            raise UsageError(f"there is no node {fault.node_id}", f"known nodes: {', '.join(map(str, nodes))}")
 
 
 def rehearse_steps(
@@ -242,7 +242,7 @@ def rehearse_steps(
     going = PlaybookRun(cluster.session, playbook, values, front)
     account = PlaybookAccount(Format.TABLE, is_rehearsal=True)
     account.follow(_with_faults(going.events(planned.whole()), cluster, list(faults)))
-    note(f"{playbook.name} was rehearsed to its end; the real cluster is as it was")
+    note(f"the rehearsal of {playbook.name} completed; the real cluster is unchanged")
 
 
 def _without_folders(steps: Sequence[PlaybookStep]) -> tuple[PlaybookStep, ...]:

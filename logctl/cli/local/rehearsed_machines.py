@@ -45,7 +45,9 @@ class RehearsedMachines:
     def _service(self, name: str, action: str) -> None:
         host = self._hosts[select(self._hosts, [name])[0]]
         if host.node_id is None:
-            raise UsageError(f"the inventory has no node id for {host.name}", "add its node_id")
+            raise UsageError(
+                f"the inventory has no node id for {host.name}", "add node_id to the machine's entry in the inventory"
+            )
         node = local_nodes.describe(local_nodes.log_dir_of(self._folder, host.node_id))
         if action != "start" and node.is_running:
             local_nodes.stop(node, _START_TIMEOUT_S)

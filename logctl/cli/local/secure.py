@@ -27,8 +27,9 @@ def secured(folder: Path, asked: StartFlags) -> StartFlags:
         return asked
     if local_nodes.nodes_in(folder) and not admin_properties(folder).exists():
         raise UsageError(
-            f"the nodes of {folder} were started without --secure, and clients may use them as they are",
-            "start with a new --data folder, or secure them while they run: `logctl node secure --help`",
+            f"the nodes of {folder} were started without --secure, and clients may depend on connecting without a "
+            "login",
+            "start with a new --data folder, or secure the running nodes: `logctl node secure --help`",
         )
     make_files(folder)
     settings = [f"{name}={text}" for name, text in secured_settings(folder, "SASL_SSL").items()]
@@ -47,7 +48,7 @@ def confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None
         return
     from logctl.cli.shell.confirm import agreed, can_ask
 
-    warn(f"{', '.join(opened)} lets other machines read and delete everything; --insecure says that this is meant")
+    warn(f"{', '.join(opened)} lets other machines read and delete everything; add --insecure to allow this")
     if can_ask() and not agreed("Start without a login"):
         raise Declined("nothing was started", "docs/security.md shows how to require a login")
 

@@ -77,7 +77,7 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
     if "," in str(folder):
         raise UsageError(
             f"the data folder {folder} has a comma in its name, which separates folders in log.dirs",
-            "name another one with --data DIR",
+            "choose another folder with --data DIR",
         )
     given = {entry.name: entry.text for entry in given_settings(asked.settings)}
     before = start_options.load(folder)
@@ -86,8 +86,8 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
     running = [node for node in local_nodes.nodes_in(folder) if node.is_running]
     if running and after != before and (folder / start_options.FILE).exists():
         raise UsageError(
-            f"node {running[0].node_id} runs, and was started with other options: {_differences(before, after)}",
-            f"leave them out, or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
+            f"node {running[0].node_id} is already running with other options: {_differences(before, after)}",
+            f"leave out these options, or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
         )
     if (folder / TLS_FOLDER).exists():
         from logctl.admin.access.secured_folder import is_secured, make_private
@@ -111,7 +111,7 @@ def make_folder(folder: Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise OperationFailed(
-            f"cannot create the data folder {folder}: {error.strerror}", "name another one with --data DIR"
+            f"cannot create the data folder {folder}: {error.strerror}", "choose another folder with --data DIR"
         ) from error
 
 
@@ -119,19 +119,20 @@ def refuse_other_port(folder: Path, port: int | None, now: int) -> None:
     """Raises UsageError when the first node of a folder with running nodes is asked for at another port; 0 is any."""
     if port and port != now:
         raise UsageError(
-            f"the nodes of {folder} listen from port {now} on, and --port {port} cannot move them while they run",
-            f"leave out --port, or stop them first: `logctl down{local_nodes.data_flag(folder)}`",
+            f"the nodes of {folder} use ports starting at {now}, and --port {port} cannot change the ports of "
+            "running nodes",
+            f"leave out --port, or stop the nodes first: `logctl down{local_nodes.data_flag(folder)}`",
         )
 
 
 def no_such_node(folder: Path, node_id: int, known: Sequence[int]) -> UsageError:
     there = ", ".join(map(str, known)) or "none"
-    return UsageError(f"there is no node {node_id} in {folder}", f"there are: {there}")
+    return UsageError(f"there is no node {node_id} in {folder}", f"known nodes: {there}")
 
 
 def check_format(log_format: str | None) -> None:
     if log_format not in (None, *FORMATS):
-        raise UsageError(f"--log-format is text or json, not {log_format!r}")
+        raise UsageError(f"--log-format must be text or json, not {log_format!r}")
 
 
 def given_settings(settings: Sequence[str]) -> list[ConfigFileEntry]:

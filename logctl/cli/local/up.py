@@ -42,58 +42,71 @@ if TYPE_CHECKING:
 
 Data = Annotated[
     Path | None,
-    typer.Option("--data", metavar="DIR", help="Data folder. Without it: logctl/ in the user's data folder."),
+    typer.Option("--data", metavar="DIR", help="Data folder. Default: logctl/ in the user's data folder."),
 ]
 LogFormat = Annotated[
-    str | None, typer.Option("--log-format", metavar="text|json", help="Format of the node's log, text at first.")
+    str | None,
+    typer.Option("--log-format", metavar="text|json", help="Format of the node's log. Default for a new folder: text."),
 ]
 Settings = Annotated[
     list[str] | None,
-    typer.Option("-c", metavar="NAME=VALUE", help="A setting, by Apache's name. May be repeated."),
+    typer.Option("-c", metavar="NAME=VALUE", help="A broker setting, by its Apache Kafka name. May be repeated."),
 ]
 Unset = Annotated[
     list[str] | None,
-    typer.Option("--unset", metavar="NAME", help="Remove a setting that the folder stores. May be repeated."),
+    typer.Option("--unset", metavar="NAME", help="Remove a setting stored in the data folder. May be repeated."),
 ]
 Port = Annotated[
     int | None,
     typer.Option(
-        help="Port on loopback, 9092 at first; further nodes take the ports after it; 0 takes free ones.",
+        help="Loopback port of the first node (9092 for a new folder); further nodes count up. 0 picks free ports.",
         min=0, max=65535, show_default=False,
     ),
 ]  # fmt: skip
 EngineName = Annotated[
     str | None,
     typer.Option(
-        "--engine", metavar="logctl|apache", help="Bundled, or Apache Kafka. Without it: the engine of the folder."
+        "--engine",
+        metavar="logctl|apache",
+        help="Broker engine to run. Default: the engine that the data folder last used.",
     ),
 ]
 Count = Annotated[
     int | None,
-    typer.Option("--nodes", metavar="N", help="How many, 1 at first; stored in the folder. At most 9 of the bundled."),
+    typer.Option(
+        "--nodes",
+        metavar="N",
+        help="Number of nodes (1 for a new folder); remembered. At most 9 with the bundled engine.",
+    ),
 ]
 Controllers = Annotated[
     str | None,
     typer.Option(
-        "--controllers", metavar="combined|separate", help="With --engine apache: in the brokers, or beside them."
+        "--controllers",
+        metavar="combined|separate",
+        help="With --engine apache: run controllers inside the brokers or as separate nodes.",
     ),
 ]
 KafkaVersion = Annotated[
-    str | None, typer.Option("--kafka-version", metavar="X.Y.Z", help="With --engine apache: which one.")
+    str | None, typer.Option("--kafka-version", metavar="X.Y.Z", help="With --engine apache: the Kafka version to run.")
 ]
 KafkaHome = Annotated[
     Path | None,
     typer.Option("--kafka-home", metavar="DIR", help="With --engine apache: an unpacked distribution to run."),
 ]
 Heap = Annotated[
-    str | None, typer.Option("--heap", metavar="SIZE", help="With --engine apache: memory of each JVM, 1g at first.")
+    str | None,
+    typer.Option("--heap", metavar="SIZE", help="With --engine apache: heap size of each JVM (1g for a new folder)."),
 ]
 Ephemeral = Annotated[
-    bool, typer.Option("--ephemeral", help="Data in a temporary folder that goes with the node, for tests.")
+    bool, typer.Option("--ephemeral", help="Keep data in a temporary folder that is deleted when the node stops.")
 ]
 UntilEof = Annotated[bool, typer.Option("--until-eof", help="With --ephemeral: stop when standard input ends.")]
 Secure = Annotated[
-    bool, typer.Option("--secure", help="A new folder with TLS, passwords and ACLs, and a context that uses it.")
+    bool,
+    typer.Option(
+        "--secure", help="Set up a new data folder with TLS, passwords and ACLs, and add a context for the cluster."
+    ),
 ]
 Insecure = Annotated[
     bool, typer.Option("--insecure", help="Do not ask before a listener without a login is opened beyond loopback.")
@@ -108,11 +121,15 @@ def register(app: typer.Typer) -> None:
 def up(
     data: Data = None,
     port: Port = None,
-    detach: Annotated[bool, typer.Option("--detach", help="Return when the node is ready.")] = False,
+    detach: Annotated[
+        bool, typer.Option("--detach", help="Run in the background; return when the node is ready.")
+    ] = False,
     settings: Settings = None,
     unset: Unset = None,
     log_format: LogFormat = None,
-    timeout: Annotated[str, typer.Option(metavar="DURATION", help="With --detach: how long to wait.")] = "60s",
+    timeout: Annotated[
+        str, typer.Option(metavar="DURATION", help="With --detach: how long to wait for a node to be ready.")
+    ] = "60s",
     ephemeral: Ephemeral = False,
     until_eof: UntilEof = False,
     engine: EngineName = None,
@@ -126,13 +143,12 @@ def up(
 ) -> None:
     """Run a node on this machine: on loopback, formatted on first use, in the foreground.
 
-    With --nodes several, at ports one after the other; nodes of the folder that run already are left running. The
-    folder stores the port and the settings: the next `logctl up` starts its nodes with them, and names them. With
-    --ephemeral the node's address is the one line on stdout. With --engine apache these are real brokers of Apache
-    Kafka.
+    --nodes starts several nodes on consecutive ports; nodes that are already running are left running. The data folder
+    stores the port and the settings, and the next `logctl up` reuses and prints them. With --ephemeral, stdout has only
+    the node's address. With --engine apache, the nodes are Apache Kafka brokers.
 
     \b
-    Examples, a broker for a test suite, three nodes, these with TLS and passwords, and a cluster of Apache Kafka:
+    Examples, a broker for a test suite, three nodes, three nodes with TLS and passwords, and a cluster of Apache Kafka:
       logctl up --ephemeral --port 0
       logctl up --nodes 3 --detach -c num.partitions=6
       logctl up --nodes 3 --detach --secure
@@ -142,17 +158,21 @@ def up(
 
     wait_s = parse_timeout_s(timeout)
     if until_eof and (detach or not ephemeral):
-        raise UsageError("--until-eof goes with --ephemeral, and not with --detach")
+        raise UsageError("--until-eof requires --ephemeral and cannot be combined with --detach")
     flags = ApacheFlags(nodes, controllers, kafka_version, kafka_home, heap)
     if secure and engine == "apache":
-        raise UsageError("--secure is for the bundled engine")
+        raise UsageError("--secure works only with the bundled engine")
     if settings and not insecure:
         confirm_open_listeners(None if ephemeral else data or local_nodes.data_home(), settings)
     if ephemeral:
         if engine not in (None, "logctl") or flags.given():
-            raise UsageError("--ephemeral is for the bundled engine", "leave out --engine and what belongs to it")
+            raise UsageError(
+                "--ephemeral works only with the bundled engine", "leave out --engine and the options for Apache Kafka"
+            )
         if unset or secure:
-            raise UsageError("--unset and --secure are for a data folder, and --ephemeral makes a new one")
+            raise UsageError(
+                "--unset and --secure need a permanent data folder and cannot be combined with --ephemeral"
+            )
         at = DEFAULT_PORT if port is None else port
         _up_ephemeral(data, at, detach, settings or (), log_format or "text", wait_s, until_eof)
         return
@@ -241,7 +261,10 @@ def _up_ephemeral(
     until_eof: bool,
 ) -> None:
     if data is not None:
-        raise UsageError("--ephemeral makes a folder of its own", "leave out --data, or set TMPDIR to choose its place")
+        raise UsageError(
+            "--ephemeral creates its own temporary data folder",
+            "leave out --data; set TMPDIR to choose the location of the temporary folder",
+        )
     if not detach:
         run_ephemeral(port, settings, log_format, until_eof)
         return
@@ -276,14 +299,17 @@ def _wait_for_ephemeral(scratch: Scratch, wanted: Sequence[ConfigFileEntry], log
         raise
     node = local_nodes.describe(scratch.log_dir)
     write(f"{','.join(node.addresses)}\n")
-    note(f"stop it with `logctl down{local_nodes.data_flag(scratch.path)}` (process {node.pid}); its data goes with it")
+    note(
+        f"stop the node with `logctl down{local_nodes.data_flag(scratch.path)}` (process {node.pid}); its data is "
+        "then deleted"
+    )
 
 
 def down(
     data: Data = None,
-    timeout: Annotated[str, typer.Option(metavar="DURATION", help="How long to wait for the end.")] = "60s",
+    timeout: Annotated[str, typer.Option(metavar="DURATION", help="How long to wait for the nodes to stop.")] = "60s",
 ) -> None:
-    """Stop the nodes of a data folder in order.
+    """Stop all nodes of a data folder gracefully.
 
     \b
     Example:
@@ -297,7 +323,9 @@ def down(
         return
     for node in running:
         if node.pid is None or node.pid <= 0:
-            raise Declined(f"node {node.node_id} is locked by a process that cannot be seen from here")
+            raise Declined(
+                f"node {node.node_id} is locked by a process that is not visible here, for example in another container"
+            )
     stop_all(running, wait_s)
 
 

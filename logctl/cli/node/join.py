@@ -57,27 +57,37 @@ def join_command(
     session: Session,
     directory: Annotated[
         Path | None,
-        typer.Option("--directory", metavar="DIR", help="Its log directory. Without it: a new one of the data folder."),
+        typer.Option(
+            "--directory",
+            metavar="DIR",
+            help="Log directory of the new node. Default: a new directory in the data folder.",
+        ),
     ] = None,
     node_id: Annotated[
-        int | None, typer.Option("--node-id", metavar="ID", min=0, help="Without it: the next free one.")
+        int | None,
+        typer.Option("--node-id", metavar="ID", min=0, help="Id of the new node. Default: the next free id."),
     ] = None,
     listeners: Annotated[
         list[str] | None,
         typer.Option(
-            "--listener", metavar="NAME://HOST:PORT",
-            help="For clients, then for other nodes. Without it: ports 9092 and 19092, or free ones on loopback.",
+            "--listener",
+            metavar="NAME://HOST:PORT",
+            help="A listener of the new node: first for clients, then for other nodes. Default: ports 9092 and "
+            "19092, or free ports on loopback.",
         ),
     ] = None,
-    voter: Annotated[bool, typer.Option("--voter", help="It also votes in the quorum, once it has caught up.")] = False,
+    voter: Annotated[
+        bool, typer.Option("--voter", help="Make the node a voter of the metadata quorum once it has caught up.")
+    ] = False,
     settings: Settings = None,
     data: Data = None,
-    detach: Annotated[bool, typer.Option("--detach", help="Return when it is in.")] = False,
+    detach: Annotated[bool, typer.Option("--detach", help="Return once the node has joined the cluster.")] = False,
     log_format: LogFormat = None,
 ) -> None:
-    """Start one more node, in a cluster of the bundled engine that runs; the same command goes on after a failure.
+    """Add a node to a running cluster of the bundled engine. After a failure, repeat the command to continue.
 
-    Without --directory it sits in the data folder that `logctl up --nodes` made, at the ports after the last one.
+    Without --directory the node is created in the data folder that `logctl up --nodes` made, on the ports after the
+    last node's.
 
     \b
     Examples:
@@ -100,12 +110,12 @@ def join_command(
         form = log_format or start_options.load(folder).log_format or "text"
         one = _in_folder(folder, asked, welcome)
     elif data is not None:
-        raise UsageError("--directory and --data are two places", "name one of them")
+        raise UsageError("--directory cannot be combined with --data", "give only one of the two options")
     else:
         one = _in_directory(directory.absolute(), asked, welcome, session)
     with leash(detach) as reading:
         if one.node.is_running:
-            note(f"node {one.node_id} runs already (process {one.node.pid})")
+            note(f"node {one.node_id} is already running (process {one.node.pid})")
         else:
             prepare([one], welcome.cluster_id)
             bring_up([one], form, session.timeout_s, reading)
@@ -133,10 +143,13 @@ def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
     layout = local_cluster.load_layout(folder)
     if layout is None:
         raise UsageError(
-            f"{folder} is not a folder of several nodes", "name the folder for the new node's data: --directory DIR"
+            f"{folder} is not the data folder of a multi-node cluster",
+            "name the folder for the new node's data: --directory DIR",
         )
     if asked.listeners:
-        raise UsageError("in a data folder the ports follow those there are", "--listener goes with --directory")
+        raise UsageError(
+            "the ports of a node in a data folder are assigned automatically", "use --listener only with --directory"
+        )
     _refuse_other_cluster(str(folder), layout.cluster_id, welcome)
     member = _unfinished(folder, layout, asked, welcome)
     if member is None:
@@ -146,7 +159,7 @@ def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
     if asked.voter and not member.votes:
         raise UsageError(
             f"node {member.node_id} was added as an observer of the quorum, without a vote",
-            f"take it out with `logctl node decommission {member.node_id}`, and join again",
+            f"remove the node with `logctl node decommission {member.node_id}`, and join again",
         )
     layout = layout.with_member(member)
     given = {entry.name: entry.text for entry in asked.given}
@@ -197,7 +210,8 @@ def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Sess
     wanted = {**_roles(asked.voter, welcome.listener), **here, **known, **flags, **fixed, **given}
     if asked.voter and "controller" not in wanted["process.roles"]:
         raise UsageError(
-            f"{config} is that of a node without a vote", "leave out --voter, or move the file away to begin anew"
+            f"{config} configures a node that is not a voter",
+            "leave out --voter, or move the file away to configure the node again",
         )
     entries = [ConfigFileEntry(name, text, _PLACE) for name, text in wanted.items()]
     Settings.of(entries)
@@ -235,7 +249,8 @@ def _defaults(session: Session, asked: _Asked, welcome: JoinInfo) -> list[str]:
     if session.approach.protocol != "PLAINTEXT" and not any(entry.name == _PROTOCOLS for entry in asked.given):
         raise UsageError(
             f"this cluster uses {session.approach.protocol}, and the new node would listen in plain text",
-            "give its listeners with --listener, and the cluster's security settings with -c: docs/security.md",
+            "give the node's listeners with --listener, and the cluster's security settings with -c: "
+            "docs/security.md",
         )
     address = session.cluster.entrance(session.deadline)
     host = _own_address(address.host, address.port)
@@ -258,7 +273,8 @@ def _own_address(host: str, port: int) -> str:
             return str(probe.getsockname()[0])
     except OSError as error:
         raise OperationFailed(
-            f"this machine's address on the way to {host} cannot be found: {error.strerror}", "give --listener twice"
+            f"cannot find the local address that routes to {host}: {error.strerror}",
+            "give --listener twice: for clients and for other nodes",
         ) from error
 
 
@@ -269,7 +285,7 @@ def _write(config: Path, settings: Mapping[str, str]) -> None:
         local_nodes.write_private(config, text)
     except OSError as error:
         raise OperationFailed(f"{config} cannot be written: {error.strerror}", "name another --directory") from error
-    note(f"its settings are in {config}; later: `logctl node start --config {config}`")
+    note(f"the node's settings are in {config}; to start the node later, run `logctl node start --config {config}`")
 
 
 # -- both --------------------------------------------------------------------------------------------------------------
@@ -291,7 +307,7 @@ def _refuse_other_identity(log_dir: Path, node_id: int, welcome: JoinInfo) -> No
 def _refuse_other_cluster(place: str, cluster_id: str, welcome: JoinInfo) -> None:
     if cluster_id != welcome.cluster_id:
         raise Declined(
-            f"{place} belongs to cluster {cluster_id}, and this is {welcome.cluster_id}",
+            f"{place} belongs to cluster {cluster_id}, but the connected cluster is {welcome.cluster_id}",
             "nothing was changed; give an empty directory, or name that cluster with -b",
         )
 

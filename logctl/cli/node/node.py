@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from logctl.cli.local.apache_nodes import ApacheFlags
 
 node_app = typer.Typer(
-    name="node", help="Run, prepare and look at nodes, here and on other machines.", no_args_is_help=True
+    name="node", help="Run, format and inspect nodes, on this machine and on others.", no_args_is_help=True
 )
 register_listing(node_app)
 register_joining(node_app)
@@ -53,7 +53,11 @@ add_changes(node_app, "node")
 
 Config = Annotated[
     Path | None,
-    typer.Option("--config", metavar="FILE", help="YAML, or Java .properties, with Apache's setting names."),
+    typer.Option(
+        "--config",
+        metavar="FILE",
+        help="File of broker settings, by their Apache Kafka names: YAML or Java .properties.",
+    ),
 ]
 
 
@@ -63,13 +67,19 @@ def register(app: typer.Typer) -> None:
 
 @node_app.command()
 def start(
-    node: Annotated[int | None, typer.Argument(metavar="[NODE]", help="Id of a node of --data that is down.")] = None,
+    node: Annotated[
+        int | None, typer.Argument(metavar="[NODE]", help="Id of a stopped node in the data folder.")
+    ] = None,
     config: Config = None,
     settings: Settings = None,
     log_format: LogFormat = None,
     data: Data = None,
-    detach: Annotated[bool, typer.Option("--detach", help="With NODE: return when it is ready.")] = False,
-    timeout: Annotated[str, typer.Option(metavar="DURATION", help="With --detach: how long to wait.")] = "60s",
+    detach: Annotated[
+        bool, typer.Option("--detach", help="With NODE: run in the background; return when the node is ready.")
+    ] = False,
+    timeout: Annotated[
+        str, typer.Option(metavar="DURATION", help="With --detach: how long to wait for a node to be ready.")
+    ] = "60s",
     engine: EngineName = None,
     kafka_version: KafkaVersion = None,
     kafka_home: KafkaHome = None,
@@ -77,7 +87,7 @@ def start(
 ) -> None:
     """Run one node in the foreground, for service managers. Its directory must have been formatted.
 
-    With NODE: one of the nodes of a data folder, as `logctl up` started it. Replaces kafka-server-start.
+    With NODE, start that node of a data folder with the options stored by `logctl up`. Replaces kafka-server-start.
 
     \b
     Examples:
@@ -87,21 +97,24 @@ def start(
     from logctl.cli.local.apache_nodes import ApacheFlags, start_by_config
 
     if (config is None) == (node is None):
-        raise UsageError("say what to start: --config FILE, or the id of a node of the data folder, one of the two")
+        raise UsageError("give either --config FILE or the id of a node in the data folder")
     flags = ApacheFlags(None, None, kafka_version, kafka_home, heap)
     check_format(log_format)
     if node is not None:
         if settings or engine or flags.given():
             raise UsageError(
-                "a node of a data folder is started as the others of the folder were",
+                "a node of a data folder always starts with the options stored in the folder",
                 "-c, --engine, --heap and the version are for `logctl up`, or for a node with --config",
             )
         folder = (data or local_nodes.data_home()).absolute()
         _start_one(folder, node, StartFlags(log_format=log_format), detach, parse_timeout_s(timeout))
     elif detach:
-        raise UsageError("--detach goes with the id of a node", "a service manager wants the node in the foreground")
+        raise UsageError(
+            "--detach requires a node id",
+            "leave out --detach: with --config the node runs in the foreground, for a service manager",
+        )
     elif data is not None:
-        raise UsageError("--data goes with the id of a node", "the file of --config names the directories of its node")
+        raise UsageError("--data requires a node id", "leave out --data: the --config file sets the log directories")
     elif _is_apache(engine, flags):
         start_by_config(str(config), given_settings(settings or ()), log_format or "text", flags)
     else:
@@ -110,9 +123,11 @@ def start(
 
 def _is_apache(engine: str | None, flags: ApacheFlags) -> bool:
     if engine not in (None, "logctl", "apache"):
-        raise UsageError(f"--engine is logctl or apache, not {engine!r}")
+        raise UsageError(f"--engine must be logctl or apache, not {engine!r}")
     if engine != "apache" and flags.given():
-        raise UsageError(f"{flags.given()[0]} is for Apache Kafka's nodes", "add --engine apache, or leave it out")
+        raise UsageError(
+            f"{flags.given()[0]} applies only to Apache Kafka nodes", "add --engine apache, or leave out the option"
+        )
     return engine == "apache"
 
 
@@ -138,9 +153,9 @@ def _start_one(folder: Path, node_id: int, asked: StartFlags, detach: bool, wait
 def stop(
     nodes: Annotated[list[int], typer.Argument(metavar="NODE...", help="Ids of nodes of the data folder.")],
     data: Data = None,
-    timeout: Annotated[str, typer.Option(metavar="DURATION", help="How long to wait for the end.")] = "60s",
+    timeout: Annotated[str, typer.Option(metavar="DURATION", help="How long to wait for the nodes to stop.")] = "60s",
 ) -> None:
-    """Stop some nodes of a data folder in order; `logctl down` stops all.
+    """Stop some nodes of a data folder gracefully; `logctl down` stops all.
 
     Replaces kafka-server-stop.
 
@@ -156,11 +171,13 @@ def stop(
         raise no_such_node(folder, strangers[0], list(known))
     for node_id in nodes:
         if not known[node_id].is_running:
-            note(f"node {node_id} does not run")
+            note(f"node {node_id} is not running")
     running = [known[node_id] for node_id in dict.fromkeys(nodes) if known[node_id].is_running]
     for one in running:
         if one.pid is None or one.pid <= 0:
-            raise Declined(f"node {one.node_id} is locked by a process that cannot be seen from here")
+            raise Declined(
+                f"node {one.node_id} is locked by a process that is not visible here, for example in another container"
+            )
     stop_all(running, wait_s)
 
 
@@ -169,7 +186,8 @@ def format_(
     config: Config = None,
     data: Data = None,
     cluster_id: Annotated[
-        str | None, typer.Option("--cluster-id", "-t", metavar="ID", help="Without it: a new one.")
+        str | None,
+        typer.Option("--cluster-id", "-t", metavar="ID", help="Cluster id to format with. Default: a new id."),
     ] = None,
     settings: Settings = None,
     engine: EngineName = None,
@@ -179,29 +197,31 @@ def format_(
     kafka_version: KafkaVersion = None,
     kafka_home: KafkaHome = None,
     standalone: Annotated[
-        bool, typer.Option("--standalone", help="The metadata log begins with this node as its one voter.")
+        bool, typer.Option("--standalone", help="Make this node the only initial voter of the metadata quorum.")
     ] = False,
     first: Annotated[
         str | None,
         typer.Option(
             "--initial-controllers",
             metavar="ID@HOST:PORT:DIRECTORY,...",
-            help="It begins with these voters; DIRECTORY is a directory.id of your making.",
+            help="Initial voters of the metadata quorum; DIRECTORY is a directory.id that you choose.",
         ),
     ] = None,
     users: Annotated[
         list[str] | None,
         typer.Option(
-            "--user", metavar="NAME=SECRET", help="A user that a new cluster begins with; env:, file: or prompt:."
+            "--user",
+            metavar="NAME=SECRET",
+            help="Initial user of a new cluster; give the password as env:, file: or prompt:.",
         ),
     ] = None,
     joining: Annotated[bool, typer.Option("--no-initial-controllers", hidden=True)] = False,
 ) -> None:
-    """Prepare the log directories of a node. Directories of the same cluster and node are left as they are.
+    """Format the log directories of a node. Directories of the same cluster and node are left as they are.
 
-    Without --standalone and --initial-controllers voters are fixed by controller.quorum.voters, or the node joins
-    others. With --engine apache and --data: those of all its nodes, which `logctl up` then starts. Replaces
-    kafka-storage format.
+    Without --standalone and --initial-controllers voters are fixed by controller.quorum.voters, or the node joins an
+    existing quorum. With --engine apache and --data, all nodes of the data folder are formatted for `logctl up`.
+    Replaces kafka-storage format.
 
     \b
     Examples:
@@ -211,13 +231,13 @@ def format_(
     from logctl.cli.local.apache_nodes import ApacheFlags, format_by_config, format_folder
 
     if (config is None) == (data is None):
-        raise UsageError("say what to format: --config FILE or --data DIR, one of the two")
+        raise UsageError("give either --config FILE or --data DIR to format")
     flags = ApacheFlags(nodes, controllers, kafka_version, kafka_home)
     if sum((standalone, first is not None, joining)) > 1:
         raise UsageError("--standalone, --initial-controllers and --no-initial-controllers exclude each other")
     if _is_apache(engine, flags):
         if standalone or first is not None or users:
-            raise UsageError("--standalone, --initial-controllers and --user are for the bundled engine")
+            raise UsageError("--standalone, --initial-controllers and --user work only with the bundled engine")
         if data is not None:
             format_folder(data.absolute(), cluster_id, StartFlags(port, settings or ()), flags)
         else:
@@ -262,18 +282,22 @@ class LocalNodeItem(TypedDict):
     log_dir: str
     state: Annotated[str, "starting, running, stopping, stopped or died"]
     pid: int | None
-    addresses: Annotated[list[str], "where it is reached, as host:port; of a controller alone the quorum's"]
+    addresses: Annotated[
+        list[str], "addresses of the node, as host:port; for a controller-only node, its quorum address"
+    ]
     roles: list[str]
     log_dirs: list[str]
-    started_ms: Annotated[int, "milliseconds since 1970; 0 when unknown"]
-    diary: Annotated[str | None, "the file with its log"]
+    started_ms: Annotated[int, "start time of the node, ms since 1970; 0 when unknown"]
+    diary: Annotated[str | None, "path of the node's log file"]
     engine: Annotated[str, "logctl or apache"]
-    metadata_end: Annotated[int | None, "the offset after the last record of its metadata log"]
-    memory_bytes: Annotated[int | None, "what its process occupies"]
-    reason: Annotated[str | None, "why it stopped, if its log has the reason"]
-    settings: Annotated[dict[str, str], "given with -c, and remembered for the next start; '(not shown)' for a secret"]
-    heap: Annotated[str | None, "memory of the JVM, as --heap had it"]
-    kafka_version: Annotated[str | None, "the version of Apache Kafka that runs it"]
+    metadata_end: Annotated[int | None, "end offset of the node's metadata log"]
+    memory_bytes: Annotated[int | None, "memory used by the node's process"]
+    reason: Annotated[str | None, "why the node stopped, if its log has the reason"]
+    settings: Annotated[
+        dict[str, str], "settings given with -c and remembered for the next start; '(not shown)' for a secret"
+    ]
+    heap: Annotated[str | None, "heap size of the JVM, as given with --heap"]
+    kafka_version: Annotated[str | None, "the Apache Kafka version that the node runs"]
 
 
 STATUS = Listing(

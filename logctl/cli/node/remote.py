@@ -23,11 +23,14 @@ if TYPE_CHECKING:
     from logctl.admin.remote.nodes import RemoteNodes
 
 Nodes = Annotated[
-    list[str] | None, typer.Argument(metavar="[NODE]...", help="Names or ids of the inventory; without any, all.")
+    list[str] | None,
+    typer.Argument(metavar="[NODE]...", help="Node names or ids from the inventory. Default: all nodes."),
 ]
-AtOnce = Annotated[int, typer.Option("--at-once", metavar="N", min=1, help="So many machines at a time.")]
+AtOnce = Annotated[
+    int, typer.Option("--at-once", metavar="N", min=1, help="Maximum number of machines to work on in parallel.")
+]
 ConnectTimeout = Annotated[
-    str, typer.Option("--connect-timeout", metavar="DURATION", help="How long a machine may take to answer.")
+    str, typer.Option("--connect-timeout", metavar="DURATION", help="Timeout for the SSH connection to each machine.")
 ]
 _AT_ONCE: Final = 10
 
@@ -54,9 +57,9 @@ def _opened(context: str | None, at_once: int, connect_timeout: str) -> tuple[Co
 
 class CheckedMachine(TypedDict):
     name: str
-    address: Annotated[str, "of its SSH server, as host:port"]
+    address: Annotated[str, "address of the machine's SSH server, as host:port"]
     key_type: str | None
-    fingerprint: Annotated[str | None, "of its host key; null when it did not answer"]
+    fingerprint: Annotated[str | None, "fingerprint of the host key; null if the machine did not answer"]
     host_key: Annotated[str | None, "known, recorded, refused (not recorded) or changed"]
     login: Annotated[str | None, "the user that could log in"]
 
@@ -82,12 +85,16 @@ def ssh_check_command(
     context: ContextName = None,
     accept: Annotated[
         list[str] | None,
-        typer.Option("--accept", metavar="SHA256:...", help="Record a new key of this fingerprint. May be repeated."),
+        typer.Option(
+            "--accept",
+            metavar="SHA256:...",
+            help="Record a new host key with this fingerprint without asking. May be repeated.",
+        ),
     ] = None,
     at_once: AtOnce = _AT_ONCE,
     connect_timeout: ConnectTimeout = "10s",
 ) -> View:
-    """Show the host keys of machines, record new ones after a yes, and try to log in.
+    """Show the host keys of machines, record new keys after confirmation, and try to log in.
 
     Compare a new fingerprint with what `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` prints on the machine. Keys
     are kept in ~/.ssh/known_hosts. A changed key is refused.
@@ -164,8 +171,8 @@ class _Check:
             self.failures[name] = Declined(f"{name}: its host key was not recorded")
         except UsageError:
             self.failures[name] = Declined(
-                f"{name}: its host key is new, and there is no terminal to ask at",
-                f"compare it with that of the machine, and add --accept {key.fingerprint}",
+                f"{name}: its host key is new, and there is no terminal to confirm the key",
+                f"verify the fingerprint on the machine, and add --accept {key.fingerprint}",
             )
         return False
 
@@ -174,19 +181,24 @@ class _Check:
 
 
 def exec_command(
-    nodes: Annotated[str, typer.Argument(metavar="NODE,...|all", help="Names or ids of the inventory, with commas.")],
+    nodes: Annotated[
+        str,
+        typer.Argument(metavar="NODE,...|all", help="Comma-separated node names or ids from the inventory, or 'all'."),
+    ],
     command: Annotated[list[str], typer.Argument(metavar="-- COMMAND...", help="The program and its arguments.")],
     context: ContextName = None,
-    sudo: Annotated[bool, typer.Option("--sudo", help="Run it as root.")] = False,
+    sudo: Annotated[bool, typer.Option("--sudo", help="Run the command as root.")] = False,
     yes: Yes = False,
     at_once: AtOnce = _AT_ONCE,
-    timeout: Annotated[str, typer.Option(metavar="DURATION", help="How long it may run on a machine.")] = "60s",
+    timeout: Annotated[
+        str, typer.Option(metavar="DURATION", help="Time limit for the command on each machine.")
+    ] = "60s",
     connect_timeout: ConnectTimeout = "10s",
 ) -> int:
     """Run a command on machines of the inventory, without a shell in between: arguments arrive as they are.
 
-    With several machines the name stands before each line. Exit code 1 when the command fails, 4 when it fails on some
-    machines only. The command gets SIGTERM when the connection ends; with --sudo it may go on.
+    With several machines each line starts with the machine's name. Exit code 1 when the command fails, 4 when it fails
+    on some machines only. The command gets SIGTERM when the connection ends; with --sudo it may keep running.
 
     \b
     Examples:
@@ -216,17 +228,20 @@ def exec_command(
 def logs_command(
     nodes: Nodes = None,
     context: ContextName = None,
-    follow: Annotated[bool, typer.Option("-f", "--follow", help="Go on until Ctrl-C.")] = False,
+    follow: Annotated[bool, typer.Option("-f", "--follow", help="Keep printing new log lines until Ctrl-C.")] = False,
     since: Annotated[
-        str | None, typer.Option("--since", metavar="DURATION", help="Only what is younger, by the machine's clock.")
+        str | None,
+        typer.Option("--since", metavar="DURATION", help="Only log lines newer than this, by the machine's clock."),
     ] = None,
-    lines: Annotated[int, typer.Option("-n", "--lines", metavar="N", min=0, help="The last N lines of each.")] = 100,
+    lines: Annotated[
+        int, typer.Option("-n", "--lines", metavar="N", min=0, help="Show the last N lines of each log.")
+    ] = 100,
     at_once: AtOnce = _AT_ONCE,
     connect_timeout: ConnectTimeout = "10s",
 ) -> int:
-    """Show the logs of nodes on other machines: the journal of the service, or the file of the inventory.
+    """Show the logs of nodes on other machines: the journal of the service, or the log file set in the inventory.
 
-    With several nodes the name stands before each line.
+    With several nodes each line starts with the node's name.
 
     \b
     Examples:
@@ -240,7 +255,7 @@ def logs_command(
         names = select(remote.hosts, nodes or [])
         if follow and len(names) > at_once:
             hint = f"name fewer nodes, or add --at-once {len(names)}"
-            raise UsageError(f"{len(names)} logs cannot be followed {at_once} at a time", hint)
+            raise UsageError(f"cannot follow {len(names)} logs with --at-once {at_once}", hint)
         since_s = None if since is None else parse_duration_s(since)
         try:
             return _shown(remote.read_log(names, lines=lines, since_s=since_s, follow=follow), names)

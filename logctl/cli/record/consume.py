@@ -38,44 +38,71 @@ class Form(str, Enum):  # noqa: UP042
 
 
 AtMost = Annotated[
-    int | None, typer.Option("-n", "--max-messages", help="Stop after so many records that pass the filters.")
+    int | None, typer.Option("-n", "--max-messages", help="Stop after this number of matching records.")
 ]
 RecordOutput = Annotated[
-    RecordForm, typer.Option("-o", "--output", help="Values on lines, JSON lines, a YAML list, CSV, or raw values.")
+    RecordForm,
+    typer.Option(
+        "-o", "--output", help="Output format: one value per line, JSON lines, a YAML list, CSV, or raw values."
+    ),
 ]
 Shape = Annotated[
-    str | None, typer.Option("--format", metavar="TEMPLATE", help="Fields %t %p %o %T %D %k %s %h, as kcat's -f.")
+    str | None,
+    typer.Option(
+        "--format", metavar="TEMPLATE", help="Output template with the fields %t %p %o %T %D %k %s %h, like kcat's -f."
+    ),
 ]
 IsolationLevel = Annotated[
-    Isolation, typer.Option("--isolation", "--isolation-level", help="Leave out open and aborted transactions?")
+    Isolation,
+    typer.Option(
+        "--isolation", "--isolation-level", help="Isolation level; read_committed skips open and aborted transactions."
+    ),
 ]
 FormatterProperty = Annotated[
     list[str] | None,
     typer.Option("--property", "--formatter-property", metavar="NAME=VALUE", hidden=True),
 ]
 Topics = Annotated[
-    list[str] | None, typer.Argument(metavar="TOPIC...", help="What to read: names or shell patterns ('order*').")
+    list[str] | None, typer.Argument(metavar="TOPIC...", help="Topics to read: names or shell patterns ('order*').")
 ]
 ForGroup = Annotated[
     str | None,
     typer.Option("-g", "--group", metavar="GROUP", help="Start at this group's committed offsets, and commit."),
 ]
 Include = Annotated[
-    str | None, typer.Option("--include", "--whitelist", metavar="REGEX", help="All topics with matching names.")
+    str | None,
+    typer.Option(
+        "--include", "--whitelist", metavar="REGEX", help="Read all topics that match this regular expression."
+    ),
 ]
 Idle = Annotated[
-    str | None, typer.Option("--idle", metavar="DURATION", help="Follow until no record came for so long.")
+    str | None,
+    typer.Option("--idle", metavar="DURATION", help="Wait for new records, and stop when none arrives for this long."),
 ]
-KeyPattern = Annotated[str | None, typer.Option("--key", metavar="PATTERN", help="Only keys like 'order-*'.")]
+KeyPattern = Annotated[
+    str | None,
+    typer.Option("--key", metavar="PATTERN", help="Only records whose key matches this shell pattern: 'order-*'."),
+]
 KeyRegex = Annotated[
-    str | None, typer.Option("--key-regex", metavar="REGEX", help="Only keys in which it is found.")
+    str | None,
+    typer.Option(
+        "--key-regex", metavar="REGEX", help="Only records whose key contains a match of this regular expression."
+    ),
 ]
 Grep = Annotated[
-    str | None, typer.Option("--grep", "--value-regex", metavar="REGEX", help="Only values in which it is found.")
+    str | None,
+    typer.Option(
+        "--grep",
+        "--value-regex",
+        metavar="REGEX",
+        help="Only records whose value contains a match of this regular expression.",
+    ),
 ]
 WithHeaders = Annotated[
     list[str] | None,
-    typer.Option("-H", "--header", metavar="NAME[=PATTERN]", help="Only with such a header. May be repeated."),
+    typer.Option(
+        "-H", "--header", metavar="NAME[=PATTERN]", help="Only records with a matching header. May be repeated."
+    ),
 ]
 
 
@@ -100,21 +127,21 @@ def consume_command(
     headers: WithHeaders = None,
     tombstones: Annotated[bool, typer.Option("--tombstones", help="Only records with the value null.")] = False,
     invert: Annotated[bool, typer.Option("--invert", help="Only records that the filters would leave out.")] = False,
-    count: Annotated[bool, typer.Option("-c", "--count", help="Print how many there are instead.")] = False,
+    count: Annotated[bool, typer.Option("-c", "--count", help="Print only the number of matching records.")] = False,
     form: RecordOutput = RecordForm.VALUE,
-    key_form: Annotated[Form, typer.Option("--key-format", help="How to write keys.")] = Form.STRING,
-    value_form: Annotated[Form, typer.Option("--value-format", help="How to write values.")] = Form.STRING,
+    key_form: Annotated[Form, typer.Option("--key-format", help="Output encoding of record keys.")] = Form.STRING,
+    value_form: Annotated[Form, typer.Option("--value-format", help="Output encoding of record values.")] = Form.STRING,
     shape: Shape = None,
     formatter: FormatterProperty = None,
     isolation: IsolationLevel = Isolation.UNCOMMITTED,
     null_value: NullValue = None,
 ) -> int | None:
-    """Read records, by default all that are there now, and print their values.
+    """Read records, by default up to the current end of the topic, and print their values.
 
-    With -n too it ends where the topic ends now; --follow waits for more. With --group, --from is for partitions in
-    which the group has no offset. The order within a partition is kept. Filters all have to hold. What -o json writes,
-    `record produce --json` reads back. Masking rules (the property logctl.mask) hold as in `logctl dash`. Replaces
-    kafka-console-consumer.
+    Reading stops at the current end even with -n; --follow waits for more. With --group, --from is for partitions in
+    which the group has no offset. The order within a partition is kept. A record must match all filters. `record
+    produce --json` reads the output of -o json. Masking rules (the property logctl.mask) apply as in `logctl dash`.
+    Replaces kafka-console-consumer.
 
     \b
     Examples, the second with commits:
@@ -186,7 +213,7 @@ def _options(
         raise UsageError(f"-n {at_most}: must be 0 or more")
     start, stop = span
     if follow and stop is not None:
-        raise UsageError("--follow has no end; it excludes --to")
+        raise UsageError("--follow cannot be combined with --to")
     return ConsumeOptions(
         parse_position(start),
         None if follow else END if stop is None else parse_position(stop),

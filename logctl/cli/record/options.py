@@ -35,25 +35,32 @@ class Isolation(str, Enum):  # noqa: UP042
 
 
 NullValue = Annotated[
-    str | None, typer.Option("-Z", "--null-value", metavar="TOKEN", help="The text that stands for null.")
+    str | None, typer.Option("-Z", "--null-value", metavar="TOKEN", help="Text that represents null in records.")
 ]
 CompressionChoice = Annotated[
     Compression, typer.Option("-z", "--compression", "--compression-codec", help="How to compress batches.")
 ]
 AcksChoice = Annotated[
-    Acks, typer.Option("--acks", "--request-required-acks", help="Replicas that must have a record.")
+    Acks, typer.Option("--acks", "--request-required-acks", help="Replicas that must acknowledge each record.")
 ]
 Idempotent = Annotated[
-    bool, typer.Option("--idempotent/--no-idempotent", help="Have the broker drop repetitions, where it can.")
+    bool,
+    typer.Option(
+        "--idempotent/--no-idempotent",
+        help="Produce idempotently where supported, so that retries write no duplicates.",
+    ),
 ]
-Partitions = Annotated[list[int] | None, typer.Option("-p", "--partition", help="Only this one. May be repeated.")]
+Partitions = Annotated[
+    list[int] | None, typer.Option("-p", "--partition", help="Only this partition. May be repeated.")
+]
 Start = Annotated[
     str,
     typer.Option(
         "--from",
         "--offset",
         metavar="POSITION",
-        help="beginning, end, an offset, -N for the last N, or a time: ISO 8601, '10m ago' or @milliseconds.",
+        help="Start position: beginning, end, an offset, -N for the last N, or a time: ISO 8601, '10m ago' or "
+        "@milliseconds.",
     ),
 ]
 Stop = Annotated[

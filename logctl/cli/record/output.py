@@ -100,7 +100,9 @@ def consume(
     if not only_count:
         print_records(consumer, printed, search, at_once=options.stop is None)
         if options.stop is not None and options.at_most is not None and search.matched < options.at_most:
-            output.note(f"{counted(search.matched, 'record')} of {options.at_most:,}: --follow waits for more")
+            output.note(
+                f"read {counted(search.matched, 'record')} of {options.at_most:,}: add --follow to wait for more"
+            )
         return None
     code = Exit.DONE
     try:

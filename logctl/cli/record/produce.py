@@ -32,14 +32,19 @@ if TYPE_CHECKING:
 @talking
 def produce_command(
     session: Session,
-    topic: Annotated[str | None, typer.Argument(metavar="TOPIC", help="Where to write.")] = None,
+    topic: Annotated[str | None, typer.Argument(metavar="TOPIC", help="Topic to write to.")] = None,
     files: Annotated[
-        list[str] | None, typer.Argument(metavar="[FILE]...", help="Input; '-' or nothing: stdin.")
+        list[str] | None, typer.Argument(metavar="[FILE]...", help="Input files; '-' or no file reads stdin.")
     ] = None,
     named: Annotated[str | None, typer.Option("--topic", hidden=True)] = None,
     key_separator: Annotated[
         str | None,
-        typer.Option("-K", "--key-separator", metavar="TEXT", help="Each line is KEY TEXT VALUE; \\t works."),
+        typer.Option(
+            "-K",
+            "--key-separator",
+            metavar="TEXT",
+            help="Split each line into key and value at this text; \\t is a tab.",
+        ),
     ] = None,
     key: Annotated[str | None, typer.Option("-k", "--key", help="The key of every record.")] = None,
     headers: Annotated[
@@ -48,10 +53,11 @@ def produce_command(
     ] = None,
     partition: Annotated[int | None, typer.Option("-p", "--partition", help="The partition of every record.")] = None,
     timestamp: Annotated[
-        str | None, typer.Option("--timestamp", metavar="TIME", help="Of every record: ISO 8601 or @milliseconds.")
+        str | None,
+        typer.Option("--timestamp", metavar="TIME", help="Timestamp of every record: ISO 8601 or @milliseconds."),
     ] = None,
     tombstones: Annotated[
-        bool, typer.Option("--tombstones", help="Each line is a key, and its value null: deleted when compacted.")
+        bool, typer.Option("--tombstones", help="Write each line as a key with a null value, which compaction deletes.")
     ] = False,
     compression: CompressionChoice = Compression.NONE,
     acks: AcksChoice = Acks.ALL,
@@ -67,8 +73,8 @@ def produce_command(
 ) -> int:
     """Write records: each line of the input is a value.
 
-    Every record is acknowledged by all in-sync replicas and none is doubled, unless --acks or --no-idempotent say
-    otherwise. Keys are placed as the Java client places them. Replaces kafka-console-producer.
+    Every record is acknowledged by all in-sync replicas and none is duplicated, unless --acks or --no-idempotent say
+    otherwise. Keys are partitioned as in the Java client. Replaces kafka-console-producer.
 
     \b
     Example:
@@ -96,16 +102,18 @@ def _check_shape(shapes: set[str], plain: set[str]) -> None:
     """At most one way to read the input, and only what goes with it. Raises UsageError."""
     if "--json" in shapes and (plain or len(shapes) > 1):
         others = sorted((shapes | plain) - {"--json"})
-        raise UsageError(f"--json describes whole records; it excludes {', '.join(others)}")
+        raise UsageError(f"--json describes whole records and cannot be combined with {', '.join(others)}")
     if len(shapes) > 1:
         first, second, *_ = sorted(shapes)
-        raise UsageError(f"{first} selects the format of the input; it excludes {second}")
+        raise UsageError(f"{first} selects the format of the input and cannot be combined with {second}")
     if "--property" in shapes and plain:
-        raise UsageError(f"--property selects the format of the lines; it excludes {', '.join(sorted(plain))}")
+        raise UsageError(
+            f"--property selects the format of the lines and cannot be combined with {', '.join(sorted(plain))}"
+        )
     if "--raw" in shapes and "--key-separator" in plain:
-        raise UsageError("--raw takes the input as it is; it excludes --key-separator")
+        raise UsageError("--raw takes the input as it is and cannot be combined with --key-separator")
     if "--tombstones" in shapes and plain & {"--key-separator", "--key"}:
-        raise UsageError("--tombstones takes each line as a key; it excludes --key and --key-separator")
+        raise UsageError("--tombstones takes each line as a key and cannot be combined with --key and --key-separator")
 
 
 def _line_format(

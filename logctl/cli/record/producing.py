@@ -89,7 +89,7 @@ def produce(session: Session, topic: str, options: ProduceOptions, source: Sourc
                 error = complaint
             if interrupts.pending:
                 progress.clear()
-                output.note("interrupted: waiting for what was read to be acknowledged; Ctrl-C again to stop")
+                output.note("interrupted: waiting for pending records to be acknowledged; Ctrl-C again to stop")
             producer.flush()
         except LogctlError as failure:
             error = failure
@@ -99,7 +99,7 @@ def produce(session: Session, topic: str, options: ProduceOptions, source: Sourc
     producer.abandon()
     output.note(_summary(topic, producer.tally, options.acks))
     if isinstance(error, UsageError) and producer.tally.acknowledged:
-        raise PartialFailure("the input was read up to a line that is wrong", [error.message], error.hint)
+        raise PartialFailure("producing stopped at an invalid input line", [error.message], error.hint)
     if error is not None:
         raise error
     _raise_failures(producer.tally)

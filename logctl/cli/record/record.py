@@ -13,7 +13,7 @@ from logctl.cli.record.verify import verify_command
 
 def register(app: typer.Typer) -> None:
     """Add `logctl record`."""
-    record = typer.Typer(no_args_is_help=True, help="Write records to topics, read them, and check what is there.")
+    record = typer.Typer(no_args_is_help=True, help="Produce, consume and verify records.")
     record.command("produce")(produce_command)
     record.command("consume")(consume_command)
     record.command("offsets")(offsets_command)

@@ -214,7 +214,9 @@ def _change_flags(common: dict[str, Any]) -> ChangeFlags:
     from logctl.cli.shell.change import ChangeFlags
 
     if common["exit_code"] and not common["dry_run"]:
-        raise UsageError("--exit-code without --dry-run would make the change", "add --dry-run, or leave it out")
+        raise UsageError(
+            "--exit-code without --dry-run would make the change", "add --dry-run, or leave out --exit-code"
+        )
     return ChangeFlags(
         common["yes"],
         common["dry_run"],
@@ -277,7 +279,7 @@ def _target(common: dict[str, Any], data: Path | str | None = None) -> ClusterTa
 
         bootstrap = ",".join(addresses_in(Path(data).absolute()))
         if not bootstrap:
-            raise UsageError(f"no broker runs in {data}", "start one with `logctl up`, or name a cluster with -b")
+            raise UsageError(f"no broker runs in {data}", "start a node with `logctl up`, or name a cluster with -b")
     return ClusterTarget(bootstrap, common["context"], common["command_config"], tuple(common["properties"] or ()))
 
 

@@ -45,7 +45,9 @@ def confirm_plan(session: Session, plan: Plan, *, yes: bool, name: str | None) -
 def approved(question: str, on: str) -> bool:
     """The operator's answer at the terminal. Raises Declined where there is none."""
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
-        raise Declined(f"there is no terminal to ask at: {question}", "add --approve, or go on at a terminal")
+        raise Declined(
+            f"approval is required, but there is no terminal: {question}", "add --approve, or continue in a terminal"
+        )
     return _answer(f"{neutral(question)} [y/N]{_on(on)} ").lower() in ("y", "yes")
 
 
@@ -78,13 +80,13 @@ def _show(plan: Plan) -> None:
     for step in plan.steps[:_STEPS_SHOWN]:
         note(f"about to {step_line(step)}")
     if len(plan.steps) > _STEPS_SHOWN:
-        note(f"and {len(plan.steps) - _STEPS_SHOWN} steps more; --dry-run shows them all")
+        note(f"and {len(plan.steps) - _STEPS_SHOWN} more steps; --dry-run shows them all")
 
 
 def agreed(question: str) -> bool:
     """Whether the operator answers the question with a yes. Raises UsageError without a terminal."""
     if not can_ask():
-        raise UsageError(f"{question}: there is no terminal to ask at")
+        raise UsageError(f"{question}: there is no terminal for the confirmation")
     return _answer(f"{question}? [y/N] ").lower() in ("y", "yes")
 
 
@@ -95,7 +97,7 @@ def _ask(where: str) -> None:
 
 def _ask_name(name: str, where: str) -> None:
     if _answer(f"Type {neutral(name)} to go ahead{_on(where)}: ") != name:
-        raise Declined("that was not the name; nothing was changed")
+        raise Declined("the typed name does not match; nothing was changed")
 
 
 def _on(where: str) -> str:

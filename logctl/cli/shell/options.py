@@ -15,18 +15,18 @@ Bootstrap = Annotated[
         "--bootstrap-server",
         metavar="HOST:PORT,...",
         envvar="LOGCTL_BOOTSTRAP_SERVER",
-        help="Brokers to begin with. Without it: the local node that `logctl up` runs.",
+        help="Bootstrap brokers. Default: the current context, or the local node of `logctl up`.",
     ),
 ]
 ContextName = Annotated[
     str | None,
     typer.Option(
-        "-C", "--context", metavar="NAME", envvar="LOGCTL_CONTEXT", help="The cluster of that name: `logctl context`."
+        "-C", "--context", metavar="NAME", envvar="LOGCTL_CONTEXT", help="Context to use; see `logctl context list`."
     ),
 ]
 CommandConfig = Annotated[
     str | None,
-    typer.Option("--command-config", metavar="FILE", help="Client properties in a file, as Apache's tools take it."),
+    typer.Option("--command-config", metavar="FILE", help="File of client properties, as for Apache Kafka's tools."),
 ]
 Properties = Annotated[
     list[str] | None,
@@ -35,27 +35,31 @@ Properties = Annotated[
     ),
 ]
 Timeout = Annotated[
-    str, typer.Option("--timeout", metavar="DURATION", help="Time for everything the command does: 30, 500ms, 2m.")
+    str, typer.Option("--timeout", metavar="DURATION", help="Time limit for the whole command: 30, 500ms, 2m.")
 ]
-Output = Annotated[Format, typer.Option("-o", "--output", help="How to print.")]
-NoHeaders = Annotated[bool, typer.Option("--no-headers", help="Leave out the titles of columns.")]
-Yes = Annotated[bool, typer.Option("-y", "--yes", help="Go ahead without asking.")]
+Output = Annotated[Format, typer.Option("-o", "--output", help="Output format.")]
+NoHeaders = Annotated[bool, typer.Option("--no-headers", help="Do not print column headers.")]
+Yes = Annotated[bool, typer.Option("-y", "--yes", help="Do not ask for confirmation.")]
 Execute = Annotated[bool, typer.Option("--execute", hidden=True)]
 """-y as Apache's tools write it."""
 Confirm = Annotated[
     str | None,
-    typer.Option("--confirm", metavar="NAME", help="Go ahead: NAME is what is changed, as a guarded context asks it."),
+    typer.Option(
+        "--confirm",
+        metavar="NAME",
+        help="Confirm a change with the name of the changed resource, as a guarded context requires.",
+    ),
 ]
 Columns = Annotated[
-    str | None, typer.Option("--columns", metavar="TITLE,...", help="These columns only, in this order.")
+    str | None, typer.Option("--columns", metavar="TITLE,...", help="Show only these columns, in this order.")
 ]
 Sort = Annotated[
     str | None, typer.Option("--sort", metavar="TITLE", help="Sort by a column; -TITLE for the largest first.")
 ]
-ShowSchema = Annotated[bool, typer.Option("--schema", help="Print the JSON schema of the output, and do nothing.")]
+ShowSchema = Annotated[bool, typer.Option("--schema", help="Print the JSON schema of the output and exit.")]
 Watch = Annotated[
     str | None,
-    typer.Option("--watch", metavar="DURATION", help="Repeat at this interval until Ctrl-C."),
+    typer.Option("--watch", metavar="DURATION", help="Repeat the command at this interval until Ctrl-C."),
 ]
 PlanFile = Annotated[
     str | None,

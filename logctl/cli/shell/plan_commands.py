@@ -94,5 +94,5 @@ def refuse_other_plan(plan: Plan, command: str, path: str) -> None:
     if not needed <= _KNOWN:
         return  # an action that does not exist is refused later, with its place in the file
     fitting = next((other for other, actions in ACTIONS.items() if needed.issubset(actions.split())), None)
-    hint = f"carry it out with `logctl {fitting} --plan {shlex.quote(path)}`" if fitting else ""
+    hint = f"run the plan with `logctl {fitting} --plan {shlex.quote(path)}`" if fitting else ""
     raise UsageError(f"{path} is not a plan for `logctl {words}`: it would {plan.steps[0].sentence}", hint)

@@ -46,7 +46,7 @@ def show_plan(plan: PlaybookPlan) -> None:
         state = "" if step.state == CHANGES else f"{step.state}{': ' if what else ''}"
         output.note(f"  {step.key}  {step.title}: {state}{what}")
     if len(steps) > _SHOWN:
-        output.note(f"  and {len(steps) - _SHOWN} steps more; `logctl playbook plan` shows them all")
+        output.note(f"  and {len(steps) - _SHOWN} more steps; `logctl playbook plan` shows them all")
 
 
 class PlaybookAccount:
@@ -96,8 +96,8 @@ class PlaybookAccount:
                 output.write_document(_document(self.run_id), self._form)
 
     def _way_on(self) -> str:
-        goes_on = f"go on with `logctl playbook resume {self.run_id}`"
-        return f"{goes_on}, or take back what was done with `logctl playbook rollback {self.run_id}`"
+        goes_on = f"continue with `logctl playbook resume {self.run_id}`"
+        return f"{goes_on}, or undo the completed steps with `logctl playbook rollback {self.run_id}`"
 
     def _show(self, event: PlaybookEvent) -> None:
         if isinstance(event, PlaybookBegun):
@@ -128,7 +128,7 @@ class PlaybookAccount:
         elif isinstance(inner, Progressed):
             self._pulse.doing = f"{event.key}  {progress_text(inner)}"
         elif isinstance(inner, Waiting):
-            self._pulse.doing = f"{event.key}  waiting until the cluster shows it"
+            self._pulse.doing = f"{event.key}  waiting until the cluster shows the change"
         elif isinstance(inner, GateClosed):
             self._pulse.print_line(f"{event.key}  waiting: {'; '.join(inner.sentences)}")
         elif isinstance(inner, Verified):

@@ -82,14 +82,16 @@ class Account:
         elif isinstance(event, ItemFailed):
             self.failed[event.resource] = event.error
         elif isinstance(event, Waiting):
-            self._pulse.doing = f"waiting until the cluster shows it: {event.total - event.unseen} of {event.total}"
+            self._pulse.doing = (
+                f"waiting until the cluster shows the change: {event.total - event.unseen} of {event.total}"
+            )
         elif isinstance(event, Verified):
             self.seen.append(event)
             self._pulse.print_line(outcome(event))
         elif isinstance(event, Unjournalled):
             self._pulse.print_line(f"warning: {event.sentence}")
         elif isinstance(event, Unwritten):
-            self._pulse.print_line(f"warning: all is done, but {event.error.message}")
+            self._pulse.print_line(f"warning: all steps are done, but {event.error.message}")
 
     def interrupted(self) -> None:
         """After Ctrl-C: what was done, what was not, and how to go on."""
@@ -99,10 +101,10 @@ class Account:
         done = {event.change.resource for event in self.seen}
         sent = [one for one in self.accepted if one not in done]
         rest = [one.resource for one in self.plan.changes if one.resource not in {*done, *sent}]
-        output.note(f"interrupted: {len(done)} of {counted(len(self.plan.changes), 'change')} done and seen")
+        output.note(f"interrupted: {len(done)} of {counted(len(self.plan.changes), 'change')} done and verified")
         if self._under_way is not None:
-            output.note(f"the cluster goes on with what it was asked for: {progress_text(self._under_way)}")
-        _list("accepted, but not seen yet", sent)
+            output.note(f"the cluster continues the requested work: {progress_text(self._under_way)}")
+        _list("accepted, but not verified yet", sent)
         _list("not done, or not answered yet", rest)
         if self.plan_id is not None:
             output.note(f"hint: {self.how_to_go_on()}")
@@ -114,9 +116,9 @@ class Account:
             error.hint = "; ".join(filter(None, [error.hint, self.how_to_go_on()]))
 
     def how_to_go_on(self) -> str:
-        going = f"go on with `logctl audit resume {self.plan_id}`"
+        going = f"continue with `logctl audit resume {self.plan_id}`"
         if any(step.undo is not None for step in self.plan.steps):
-            going += f", or take back what was done with `logctl audit undo {self.plan_id}`"
+            going += f", or undo the completed steps with `logctl audit undo {self.plan_id}`"
         return going
 
     def report(self, form: Format) -> None:

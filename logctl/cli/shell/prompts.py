@@ -14,7 +14,7 @@ def ask_unseen(purpose: str) -> str:
     """What is typed at the terminal, which does not show it; asked once in a process. stdin may be something else: the
     terminal itself is read. Raises UsageError where there is none."""
     if not (sys.stderr.isatty() and _has_terminal()):
-        raise UsageError(f"{purpose}: there is no terminal to ask for it at")
+        raise UsageError(f"{purpose}: there is no terminal for the prompt")
     import getpass
 
     return getpass.getpass(f"{purpose} (not shown): ")
@@ -24,8 +24,8 @@ def choose_unseen(purpose: str) -> str:
     """A new password, typed twice at the terminal. Raises UsageError."""
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
         raise UsageError(
-            f"the {purpose} is needed, and there is no terminal to ask at",
-            "name its source: --password env:NAME, file:PATH, or '-' for stdin",
+            f"the {purpose} is needed, and there is no terminal for the prompt",
+            "give the password's source: --password env:NAME, file:PATH, or '-' for stdin",
         )
     from getpass import getpass
 

@@ -74,7 +74,7 @@ def test_what_cannot_be_dumped_is_named(folder: Path) -> None:
     for name, sentence in {
         "00000000000000000000.log": "record format 1 at position 0; only format 2 can be read",
         "00000000000000000007.log": "No such file or directory",
-        "orders.index": "begins with its first offset",
+        "orders.index": "must begin with its base offset",
         "newest.checkpoint": "named OFFSET-EPOCH.checkpoint",
     }.items():
         done = run("kafka-dump-log.sh", "--files", name)

@@ -26,7 +26,7 @@ def test_changes_are_listed_taken_back_and_gone_for_others_too(
     assert own_settings(reference, name) == {"retention.ms": "1000"}
     document = logctl("audit", "show", made["id"], "-o", "json").json
     assert document["plans"][0]["cluster_id"] == made["cluster_id"]
-    assert logctl("audit", "undo", made["id"], code=5).err.endswith("hint: add -y to go ahead\n")
+    assert logctl("audit", "undo", made["id"], code=5).err.endswith("hint: add -y to confirm\n")
     logctl("audit", "undo", made["id"], "-y")
     assert name not in reference.admin.list_topics()
     states = [plan["state"] for plan in logctl("audit", "list", "-o", "json").json["plans"]]

@@ -172,13 +172,16 @@ def test_what_is_written_is_read_by_others(cluster: MatrixCluster, logctl: Logct
 @ONE_NODE
 def test_ways_of_reading_the_input_that_exclude_each_other(logctl: Logctl) -> None:
     for flags, sentence in (
-        (["--json", "--tombstones"], "--json describes whole records; it excludes --tombstones"),
-        (["--raw", "--tombstones"], "--raw selects the format of the input; it excludes --tombstones"),
-        (["--tombstones", "-k", "x"], "--tombstones takes each line as a key; it excludes --key"),
-        (["--property", "parse.key=true", "-k", "x"], "--property selects the format of the lines; it excludes --key"),
+        (["--json", "--tombstones"], "--json describes whole records and cannot be combined with --tombstones"),
+        (["--raw", "--tombstones"], "--raw selects the format of the input and cannot be combined with --tombstones"),
+        (["--tombstones", "-k", "x"], "--tombstones takes each line as a key and cannot be combined with --key"),
+        (
+            ["--property", "parse.key=true", "-k", "x"],
+            "--property selects the format of the lines and cannot be combined with --key",
+        ),
         (["--timestamp", "7th of May"], "'7th of May' is not a time"),
         (["--timestamp", "end"], "'end' is not a time"),
-        (["--property", "parse.kay=true"], "--property parse.kay=true: not understood"),
+        (["--property", "parse.kay=true"], "--property parse.kay=true: unknown or malformed property"),
     ):
         assert sentence in logctl("record", "produce", "t", *flags, code=2).err
     assert "no topic was named" in logctl("record", "produce", code=2).err
@@ -325,7 +328,7 @@ def test_topics_are_read_by_pattern(logctl: Logctl, fresh: Fresh) -> None:
 
 @ONE_NODE
 def test_fewer_records_than_asked_for_is_said(logctl: Logctl, topic: str) -> None:
-    assert "6 records of 7: --follow waits for more" in logctl("record", "consume", topic, "-n", "7").err
+    assert "6 records of 7: add --follow to wait for more" in logctl("record", "consume", topic, "-n", "7").err
     assert "of 6" not in logctl("record", "consume", topic, "-n", "6").err
 
 
@@ -339,5 +342,5 @@ def test_writing_goes_on_when_a_quota_has_it_wait_for_longer_than_the_timeout(lo
         done = logctl("record", "produce", name, "--timeout", "2s", stdin=values)
     finally:
         logctl("quota", "unset", "--client", "logctl", "producer_byte_rate", "-y")
-    assert "throttled: a quota of 127.0.0.1" in done.err
+    assert "throttled: a quota on 127.0.0.1" in done.err
     assert f"1,000 records acknowledged in {name}" in done.err
