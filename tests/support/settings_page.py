@@ -46,8 +46,8 @@ and that before `log.retention.hours`; `-1` keeps records without limit of time.
 | Setting | A logctl node |
 | --- | --- |
 | a name that Apache Kafka 4.4 does not have (`zookeeper.connect`, a typing mistake) | in a file: ignored, with a line in the node's log; with `-c`: refused, with the nearest name that exists |
-| a name that a file sets twice | the last value holds, with a warning |
-| a name behind `listener.name.LISTENER.` | checked like the name without it; a listener that does not exist counts as a typing mistake |
+| a name that a file sets twice | the last value applies, with a warning |
+| a name with the prefix `listener.name.LISTENER.` | checked like the name without it; a listener that does not exist counts as a typing mistake |
 | a setting without effect | checked, and named in the node's log |
 | a reference to a provider that finds nothing | refused; Apache Kafka keeps the text `${...}` |
 | Java classes (`*.class`, `*.class.name`) | not loaded; one that restricts clients [stops the start](#settings-that-stop-the-start) |
@@ -75,7 +75,7 @@ def page() -> str:
             "*Changes*: at a restart, or while the node runs for one broker or for all.\n",
             _table(("Setting", "Default", "Changes", "Meaning"), map(_broker_row, acted_on)),
             "## Topic settings that a node acts on\n",
-            "Where a topic has no value of its own, the broker setting holds. `compact` keeps every record so far.\n",
+            "The broker setting applies where a topic has no value of its own.\n",
             _table(("Setting", "Default", "Broker setting", "Meaning"), _config_rows(topic_configs.CATALOGUE)),
             "## Group settings that a node acts on\n",
             _table(("Setting", "Default", "Broker setting", "Meaning"), _config_rows(group_configs.CATALOGUE)),

@@ -5,8 +5,6 @@ UNSUPPORTED_VERSION while voters are fixed (kraft.version 0), DUPLICATE_VOTER fo
 without a listener of the voters, INCONSISTENT_CLUSTER_ID and INVALID_VOTER_KEY when another node answers at the
 address, REQUEST_TIMED_OUT for what can be retried: there is no answer at the address, the log is not copied yet,
 another change is under way.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """AllocateProducerIds (67), version 0: a broker gets a block of producer ids from the controller (KIP-730).
 
-Served on the listener between controllers alone. Not implemented: nothing.
+Served on the controller listener only.
 """
 
 from __future__ import annotations

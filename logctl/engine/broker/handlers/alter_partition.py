@@ -1,11 +1,9 @@
 """AlterPartition (56), versions 2 and 3: a partition's leader proposes an in-sync set (KIP-497).
 
-Served on the listener between controllers alone. Version 3 names the members with the epochs of their brokers
+Served on the controller listener only. Version 3 names the members with the epochs of their brokers
 (KIP-903). The answer has the resulting state of each partition. FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION and
 NOT_CONTROLLER: the leader's or this controller's state is old. INELIGIBLE_REPLICA: a member is fenced, stopping, or was
 restarted. NEW_LEADER_ELECTED: the change completed a reassignment that removes the leader.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ move to the directory that a replica lies in ends one that is under way. A move 
 
 Refused: a path that is not exactly one of `log.dirs` (LOG_DIR_NOT_FOUND), a partition that this node does not hold
 (UNKNOWN_TOPIC_OR_PARTITION), a directory or log that has failed (KAFKA_STORAGE_ERROR). Named twice, the last counts.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 Each user succeeds or fails alone, with Apache Kafka's errors: UNACCEPTABLE_CREDENTIAL for fewer than 4096 or more than
 16384 iterations, RESOURCE_NOT_FOUND for a removal of what does not exist, DUPLICATE_RESOURCE for a user named twice.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

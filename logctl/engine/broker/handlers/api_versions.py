@@ -4,8 +4,6 @@ Version 3 adds the client's name and the features, version 4 features whose lowe
 can name the node and cluster that it expects: another one answers REBOOTSTRAP_REQUIRED (KIP-1242). The response header
 is always that of version 0. A version that is not known is answered in the form of version 0 with UNSUPPORTED_VERSION
 and the list, so that the client can ask again.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

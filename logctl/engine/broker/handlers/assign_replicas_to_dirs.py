@@ -1,8 +1,6 @@
 """AssignReplicasToDirs (73), version 0: a broker reports the log directories of its replicas (KIP-858).
 
-Served on the listener between controllers alone. A replica in a directory that failed leaves the in-sync set.
-
-Not implemented: nothing.
+Served on the controller listener only. A replica in a directory that failed leaves the in-sync set.
 """
 
 from __future__ import annotations

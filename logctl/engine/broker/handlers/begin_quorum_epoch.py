@@ -1,6 +1,6 @@
 """BeginQuorumEpoch (53), versions 0 to 1: a new leader of the quorum announces its epoch (KIP-595).
 
-Served on the listener between controllers alone. A request of another cluster is answered INCONSISTENT_CLUSTER_ID.
+Served on the controller listener only. A request of another cluster is answered INCONSISTENT_CLUSTER_ID.
 
 A request for another directory than this voter's (kraft.version 1) is answered INVALID_VOTER_KEY.
 """

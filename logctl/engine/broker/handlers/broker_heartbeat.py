@@ -1,13 +1,11 @@
 """BrokerHeartbeat (63), versions 0 to 2: keeps a broker's session, with its metadata offset and whether it wants to be
 fenced or to stop (KIP-631).
 
-Served on the listener between controllers alone. Answered when its effect is committed; after a newer registration of
+Served on the controller listener only. Answered when its effect is committed; after a newer registration of
 the same broker the answer is STALE_BROKER_EPOCH.
 
 Version 1 adds failed log directories, whose partitions get other leaders. Version 2 adds directories that take no new
 replicas, kept in the metadata from metadata.version 4.3-IV0 on.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """BrokerRegistration (62), versions 0 to 4: a broker registers with the controller and gets its epoch (KIP-631).
 
-Served on the listener between controllers alone. The broker is registered fenced; its heartbeats unfence it. One that
+Served on the controller listener only. The broker is registered fenced; its heartbeats unfence it. One that
 belongs to another cluster, shares a log directory with another broker, or cannot run the cluster's features is refused;
 while another broker with the same id has a live session, the answer is DUPLICATE_BROKER_REGISTRATION. An earlier
 registration of the controller's own broker never counts as live.

@@ -1,9 +1,7 @@
 """ControllerRegistration (70), version 0: registers the addresses of a controller (KIP-919).
 
-Served on the listener between controllers alone. Answered when it is committed. logctl nodes register while they have
-no vote; the addresses of voters are in the list of voters.
-
-Not implemented: nothing.
+Served on the controller listener only. Answered when it is committed. logctl nodes register while they have
+no vote or no broker role; the addresses of voters are in the list of voters.
 """
 
 from __future__ import annotations

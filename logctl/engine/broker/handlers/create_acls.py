@@ -1,6 +1,6 @@
 """CreateAcls (30), versions 1 to 3: new ACLs, at most 10,000 in a request.
 
-Each ACL has its own error. Refused (INVALID_REQUEST): codes that mean nothing, an empty resource name, a principal
+Each ACL has its own error. Refused (INVALID_REQUEST): unknown codes, an empty resource name, a principal
 without its type, and any name of the cluster but `kafka-cluster`. One that exists already is no error. Version 3 adds
 the resource type user. Without an authorizer: SECURITY_DISABLED.
 """

@@ -2,8 +2,6 @@
 
 Needs `delegation.token.secret.key`, and a login or client certificate that is no token itself. More than 10,000 tokens
 in a cluster, or 4,096 characters of principals in one, are POLICY_VIOLATION.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Version 5 adds messages to the errors. The answer leaves when the deletion is committed; the files are deleted
 `file.delete.delay.ms` later. Without `delete.topic.enable` every topic answers TOPIC_DELETION_DISABLED (INVALID_REQUEST
-before version 3). Not implemented: nothing.
+before version 3).
 """
 
 from __future__ import annotations

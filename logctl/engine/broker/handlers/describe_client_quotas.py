@@ -2,7 +2,7 @@
 
 A filter names kinds of entity, each by name, by default, or with any name. Entities may have other kinds besides,
 unless the request is `strict`. The filter is checked as in Apache Kafka: an unknown kind of entity is
-UNSUPPORTED_VERSION, a filter that contradicts itself INVALID_REQUEST. Not implemented: nothing.
+UNSUPPORTED_VERSION, a filter that contradicts itself INVALID_REQUEST.
 """
 
 from __future__ import annotations

@@ -1,7 +1,5 @@
 """DescribeDelegationToken (41), versions 1 to 3: the tokens that the sender owns, has requested, may renew or may
 describe, with their secrets.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ Version 3 adds an error for the whole, version 4 size and free space of the volu
 get no new partitions (KIP-1066). A size is that of the segments, without indexes. A copy on its way into a directory
 (AlterReplicaLogDirs) is listed there as future, with the records it still lacks. A directory that failed answers
 KAFKA_STORAGE_ERROR and lists nothing. Without permission to describe the cluster the answer is empty.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 Each with its epoch, last sequence number and time, and where its open transaction begins. A producer that wrote nothing
 for `producer.id.expiration.ms` is removed.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -9,8 +9,6 @@ addresses are those that the metadata log names, or, where voters are fixed, tha
 of a node by itself; directory ids are zero then, as in Apache Kafka. An observer is listed until its last fetch is five
 minutes old. Unlike in Apache Kafka, observers that are registered as controllers are listed with their addresses: they
 can become voters.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Topics come in the order of their names; an answer holds at most `max.request.partition.size.limit` partitions (2,000),
 or fewer when the request says so, and a cursor to go on from. The lists of eligible leader replicas are empty rather
-than null, also while nothing is known about them: the Java client does not check for null. Not implemented: nothing.
+than null, also while nothing is known about them: the Java client does not check for null.
 """
 
 from __future__ import annotations

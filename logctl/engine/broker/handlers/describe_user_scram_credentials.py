@@ -1,8 +1,6 @@
 """DescribeUserScramCredentials (50), version 0: who can log in by SCRAM, with which mechanisms and iterations.
 
 A user without a password is RESOURCE_NOT_FOUND, one who is named twice DUPLICATE_RESOURCE.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 Version 1 adds unclean elections (KIP-460). Where the preferred replica leads already, or for an unclean election any
 does, the answer is ELECTION_NOT_NEEDED; asked about all partitions (null), those are left out. With one node every
 partition is led by its preferred replica as long as it lives.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

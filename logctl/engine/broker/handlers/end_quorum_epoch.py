@@ -1,8 +1,6 @@
 """EndQuorumEpoch (54), versions 0 to 1: a leader of the quorum resigns and names its preferred successors (KIP-595).
 
-Served on the listener between controllers alone. A request of another cluster is answered INCONSISTENT_CLUSTER_ID.
-
-Not implemented: nothing.
+Served on the controller listener only. A request of another cluster is answered INCONSISTENT_CLUSTER_ID.
 """
 
 from __future__ import annotations

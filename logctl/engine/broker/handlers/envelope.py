@@ -1,9 +1,9 @@
 """Envelope (58), version 0: a client's request that another node has forwarded to the controller (KIP-590).
 
-Permissions are checked for the client, whose principal and address the envelope names. Nodes with an authorizer, or
-with a quota of controller changes, send it; others forward requests as they are. What is not for the controller alone
-is INVALID_REQUEST. A new leader answers NOT_CONTROLLER until it knows all ACLs that are committed, and gets the request
-again.
+Permissions are checked for the client, whose principal and address the envelope names. Nodes send it with an
+authorizer, with a controller mutation quota, and for delegation tokens; otherwise they forward requests unwrapped. An
+API that is not forwardable gets INVALID_REQUEST. A new leader answers NOT_CONTROLLER until it has loaded all committed
+ACLs, and the request is retried.
 """
 
 from __future__ import annotations

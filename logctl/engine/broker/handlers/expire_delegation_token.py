@@ -1,7 +1,5 @@
 """ExpireDelegationToken (40), versions 1 to 2: end a token after a period, or remove it with a negative one. Open
 sessions last until the expiry that they were given at their login.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

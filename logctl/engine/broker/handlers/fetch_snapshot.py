@@ -1,6 +1,6 @@
 """FetchSnapshot (59), versions 0 to 1: a piece of a snapshot of the metadata log (KIP-630).
 
-Served on the listener between controllers alone, by the leader: NOT_LEADER_OR_FOLLOWER otherwise, SNAPSHOT_NOT_FOUND
+Served on the controller listener only, by the leader: NOT_LEADER_OR_FOLLOWER otherwise, SNAPSHOT_NOT_FOUND
 for one that has gone.
 
 The directory id of the sender is ignored.

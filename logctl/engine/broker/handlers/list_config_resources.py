@@ -3,8 +3,6 @@
 Version 0 asks for subscriptions to client metrics alone (KIP-714), version 1 for any types, or for all of them with an
 empty list (KIP-1142): all topics and live brokers, and the groups and subscriptions that were configured. A type
 without settings is answered with UNSUPPORTED_VERSION, as by Apache.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -6,8 +6,7 @@ version 4 and later when the request allows it, before always, and only when `au
 Apache answers UNKNOWN_TOPIC_OR_PARTITION and lets the client ask again, this node answers when the topic exists, which
 saves the client a request.
 
-Not implemented: nothing of the request; `offline_replicas` names replicas on fenced brokers, not failed directories of
-live ones.
+`offline_replicas` names replicas on fenced brokers, but not replicas in failed directories of live brokers.
 """
 
 from __future__ import annotations

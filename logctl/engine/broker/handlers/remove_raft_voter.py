@@ -3,8 +3,6 @@
 Answered when the new set of voters is committed; a leader that is removed resigns then. Errors: UNSUPPORTED_VERSION
 while voters are fixed (kraft.version 0), VOTER_NOT_FOUND for an id and directory that do not vote, INVALID_REQUEST for
 the last voter, REQUEST_TIMED_OUT while another change is under way.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

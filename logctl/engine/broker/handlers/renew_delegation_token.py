@@ -1,7 +1,5 @@
 """RenewDelegationToken (39), versions 1 to 2: a later expiry, by `delegation.token.expiry.time.ms` at most and never
 beyond the token's lifetime. For its owner, its requester and its renewers.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

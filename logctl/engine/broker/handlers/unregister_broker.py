@@ -2,8 +2,6 @@
 
 A live broker is refused (INVALID_REQUEST). Apache Kafka unregisters it, which leaves a running broker outside of the
 cluster. One that is not registered: BROKER_ID_NOT_REGISTERED.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

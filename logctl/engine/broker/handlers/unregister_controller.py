@@ -1,9 +1,7 @@
 """UnregisterController (94), version 0: removes the registration of a controller that will not come back.
 
 From metadata.version 4.4-IV2 on. The controller that leads is refused (INVALID_REQUEST). One that is not registered:
-CONTROLLER_ID_NOT_REGISTERED; logctl nodes that vote are not registered as controllers.
-
-Not implemented: nothing.
+CONTROLLER_ID_NOT_REGISTERED; logctl voters that are also brokers are not registered as controllers.
 """
 
 from __future__ import annotations

@@ -1,9 +1,7 @@
 """UpdateRaftVoter (82), version 0: a voter reports its addresses and the kraft.version it can run (KIP-853).
 
-Served on the listener between controllers alone. While voters are fixed the leader keeps the report in memory, to use
+Served on the controller listener only. While voters are fixed the leader keeps the report in memory, to use
 it when kraft.version is raised; otherwise it becomes a new set of voters, and is answered when that is committed.
-
-Not implemented: nothing.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Vote (52), versions 0 to 2: a candidate requests a vote or a pre-vote (KIP-595, KIP-996).
 
-Served on the listener between controllers alone. A request of another cluster is answered INCONSISTENT_CLUSTER_ID.
+Served on the controller listener only. A request of another cluster is answered INCONSISTENT_CLUSTER_ID.
 
 A request for another directory than this voter's (kraft.version 1) is answered INVALID_VOTER_KEY.
 """
