@@ -21,7 +21,7 @@ RECORDING = TESTS / "tui" / "demo.rec"
 PICTURES = TESTS.parent / "docs" / "pictures"
 SHOWN = {
     "overview": ("overview", "", "produced"),
-    "groups": ("groups", "", "no member is assigned"),
+    "groups": ("groups", "", "no member reads it"),
     "partitions": ("partitions", "", "orders:0"),
 }
 """Name of a picture -> the view, what it is about, and a text that it has when everything is read."""

@@ -28,12 +28,12 @@ def test_the_lag_has_room_at_80_columns():
 @pytest.mark.parametrize("theme", ["textual-dark", "textual-light", "ansi-dark", "ansi-light"])
 def test_a_theme_shows_the_same_text(theme):
     with replayed("groups", theme=theme) as dash:
-        assert "stopped" in dash.wait_for("the group keeps up")
+        assert "stopped" in dash.wait_for("it keeps up")
 
 
 def test_the_cursor_shows_without_colour(monkeypatch):
     monkeypatch.setenv("NO_COLOR", "1")
     with replayed("groups") as dash:
-        dash.wait_for("the group keeps up")
+        dash.wait_for("it keeps up")
         line = dash.app.table.render_line(1)
         assert all(segment.style.reverse for segment in line if segment.text.strip())
