@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
@@ -33,6 +33,8 @@ from logctl.admin.changes.operation import Operation, Plan, Unresolved
 from logctl.admin.changes.snapshot import Resource, observe
 from logctl.admin.changes.state_check import Remaining, refuse_other_cluster, remaining
 from logctl.admin.contexts.session import Session
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
 from logctl.errors import Cancelled, DeadlineExceeded, Declined, LogctlError, Unreachable, UsageError
 
 
@@ -95,7 +97,7 @@ class ChangeRun:
         if recorder is None:
             yield Unjournalled("LOGCTL_JOURNAL=off: this change is not in the journal, and cannot be resumed or undone")
         try:
-            yield from execute(self._whole, session.cluster, session.deadline, recorder, self._left)
+            yield from execute(self._whole, session.cluster, session.deadline, run_health_checks, recorder, self._left)
         except (DeadlineExceeded, Unreachable) as error:
             if session.deadline.cancelled:
                 raise Cancelled("cancelled: nothing was changed") from error
@@ -175,6 +177,13 @@ def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED,
                 "repeat the original command with the secret",
             )
     return ChangeRun(session, plan, origin, left)
+
+
+def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> tuple[str, ...]:
+    """A message for each serious finding of the named checks."""
+    from logctl.admin.nodes import checks
+
+    return tuple(finding.sentence for finding in checks.find(cluster, names, deadline))
 
 
 def ruling(session: Session, plan: Plan, answer: Answer) -> Ruling:

@@ -27,6 +27,7 @@ from logctl.admin.changes.journal import Invocation, Journal
 from logctl.admin.changes.operation import Plan, Risk
 from logctl.admin.changes.state_check import Remaining
 from logctl.admin.nodes import checks
+from logctl.admin.runner import run_health_checks
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -55,7 +56,7 @@ def run_plan(plan: Plan, cluster: Cluster, journal: Journal, timeout_s: float = 
     """Every event, and the error at the end or None."""
     events: list[Any] = []
     try:
-        events.extend(execute(plan, cluster, Deadline(timeout_s), journal.begin(plan, Invocation())))
+        events.extend(execute(plan, cluster, Deadline(timeout_s), run_health_checks, journal.begin(plan, Invocation())))
     except LogctlError as error:
         return events, error
     return events, None
@@ -146,7 +147,7 @@ def test_when_the_time_is_up_no_further_step_is_begun(cluster: Cluster, tmp_path
     journal = Journal(tmp_path)
     plan = fake_resources.painting("a", "b")
     with pytest.raises(DeadlineExceeded, match="the change timed out after 20 s: 1 of 2 were not done"):
-        list(execute(plan, cluster, deadline, journal.begin(plan, Invocation())))
+        list(execute(plan, cluster, deadline, run_health_checks, journal.begin(plan, Invocation())))
     assert (fake_resources.painted["b"], state(journal)) == (WHITE, "unknown")
 
 
@@ -175,7 +176,7 @@ def test_what_is_left_must_still_be_what_was_shown(cluster: Cluster, tmp_path: P
     plan = fake_resources.painting("a", "b")
     fake_resources.painted["a"] = RED
     with pytest.raises(StalePlan, match="changed since the preview"):
-        execute(plan, cluster, Deadline(20), left=Remaining((0, 1)))
+        execute(plan, cluster, Deadline(20), run_health_checks, left=Remaining((0, 1)))
 
 
 # -- gates -------------------------------------------------------------------------------------------------------------
@@ -245,7 +246,7 @@ def test_a_disk_that_fills_up_ends_the_change_where_it_is(
 @pytest.mark.parametrize("at", [PlanBegun, StepStarted, ItemDone, Verified])
 def test_a_closed_event_stream_leaves_an_interrupted_plan(cluster: Cluster, tmp_path: Path, at: type) -> None:
     journal, plan = Journal(tmp_path), fake_resources.painting("a", "b")
-    events = execute(plan, cluster, Deadline(20), journal.begin(plan, Invocation()))
+    events = execute(plan, cluster, Deadline(20), run_health_checks, journal.begin(plan, Invocation()))
     for event in events:
         if isinstance(event, at):
             assert state(journal) == "running"
@@ -256,7 +257,7 @@ def test_a_closed_event_stream_leaves_an_interrupted_plan(cluster: Cluster, tmp_
 
 def test_a_run_that_is_left_to_the_cluster_is_not_interrupted(cluster: Cluster, tmp_path: Path) -> None:
     journal, plan = Journal(tmp_path), fake_resources.painting("a", "b")
-    events = execute(plan, cluster, Deadline(20), journal.begin(plan, Invocation()))
+    events = execute(plan, cluster, Deadline(20), run_health_checks, journal.begin(plan, Invocation()))
     next(event for event in events if isinstance(event, StepStarted))
     with pytest.raises(StopIteration):
         events.throw(HandedOver())

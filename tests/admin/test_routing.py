@@ -11,6 +11,7 @@ from support.scripted import SILENCE, ScriptedCluster
 
 from logctl.admin.changes.executor import ItemDone, PlanBegun, StepStarted, Verified, execute
 from logctl.admin.changes.snapshot import observe
+from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import CreateTopic, DeleteTopics
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.deadline import Deadline
@@ -53,7 +54,8 @@ def no_configs(request: Any, version: int) -> Any:
 
 def run(cluster: Cluster, operation: Any, timeout_s: float = 10.0) -> list[Any]:
     deadline = Deadline(timeout_s)
-    return list(execute(operation.plan(observe(cluster, operation.wants(), deadline)), cluster, deadline))
+    plan = operation.plan(observe(cluster, operation.wants(), deadline))
+    return list(execute(plan, cluster, deadline, run_health_checks))
 
 
 def test_every_destination_names_an_api() -> None:
@@ -127,7 +129,7 @@ def test_a_plan_is_refused_after_the_cluster_changed() -> None:
         plan = operation.plan(observe(cluster, operation.wants(), Deadline(10)))
         scripted.topics["t"] = [1, 1]
         with pytest.raises(StalePlan, match="topic t has changed since the plan was made"):
-            list(execute(plan, cluster, Deadline(10)))
+            list(execute(plan, cluster, Deadline(10), run_health_checks))
         assert scripted.brokers[1].count("DeleteTopics") == 0
 
 

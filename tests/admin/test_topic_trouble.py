@@ -12,6 +12,7 @@ from support.scripted import SILENCE, ScriptedCluster
 
 from logctl.admin.changes.executor import ItemDone, ItemFailed, Verified, execute
 from logctl.admin.changes.snapshot import Resource, observe
+from logctl.admin.runner import run_health_checks
 from logctl.admin.topics.changes import CombinedOperation, CreateTopic, DeleteTopics
 from logctl.admin.topics.delete_records import Trim, trim, trim_before
 from logctl.admin.topics.elections import Elect, ElectionType, elect
@@ -64,7 +65,7 @@ def carried_out(cluster: Cluster, operation: Any, kinds: tuple[type, ...] = (Ite
     plan = operation.plan(observe(cluster, operation.wants(), deadline))
     seen: list[tuple[str, str]] = []
     try:
-        for event in execute(plan, cluster, deadline):
+        for event in execute(plan, cluster, deadline, run_health_checks):
             if isinstance(event, kinds):
                 resource = event.change.resource if isinstance(event, Verified) else event.resource
                 seen.append((type(event).__name__, str(resource)))
@@ -305,7 +306,7 @@ def test_an_election_goes_to_the_controller_even_after_it_moved() -> None:
         operation = Elect(ElectionType.PREFERRED, {"t": None})
         plan = operation.plan(observe(cluster, operation.wants(), Deadline(10.0)))
         scripted.controller_id = 2
-        assert [type(event) for event in execute(plan, cluster, Deadline(10.0))][-1] is not None
+        assert [type(event) for event in execute(plan, cluster, Deadline(10.0), run_health_checks)][-1] is not None
         assert scripted.topics["t"] == [1]
 
 

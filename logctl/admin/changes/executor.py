@@ -154,6 +154,9 @@ Action = Callable[[Cluster, Mapping[str, Any], Deadline, bool], Outcomes | Gener
 """(cluster, arguments of the step, deadline, dry): does the step, or with `dry` has the cluster check it only. A long
 action is a generator, which yields its progress and returns the outcomes; it may renew the deadline meanwhile."""
 
+HealthChecks = Callable[[Cluster, Sequence[str], Deadline], tuple[str, ...]]
+"""(cluster, names of checks, deadline): runs the checks, and returns a message for each serious finding."""
+
 
 class Recorder(Protocol):
     """Records what happens. `number` of a step is its index in the plan. Each may raise Declined when it
@@ -261,10 +264,11 @@ def execute(
     plan: Plan,
     cluster: Cluster,
     deadline: Deadline,
+    health_checks: HealthChecks,
     recorder: Recorder | None = None,
     left: Remaining | None = None,
 ) -> Generator[Event, None, None]:
-    """Carry out the plan, or what is `left` of it, yielding what happens.
+    """Carry out the plan, or what is `left` of it, yielding events. `health_checks` evaluates the steps' gates.
 
     Raises OperationFailed or PartialFailure when the cluster refused (some of) it, Declined when a gate is closed or
     the journal cannot be written and nothing was begun, StalePlan when the cluster changed since the preview, and
@@ -278,7 +282,7 @@ def execute(
         raise StalePlan(
             "the cluster has changed since the preview", "check the cluster's current state, and repeat the command"
         )
-    return _Run(plan, left, cluster, deadline, recorder or NullRecorder()).events()
+    return _Run(plan, left, cluster, deadline, health_checks, recorder or NullRecorder()).events()
 
 
 def _refuse_stale(plan: Plan, now: Snapshot) -> None:
@@ -291,11 +295,20 @@ def _refuse_stale(plan: Plan, now: Snapshot) -> None:
 class _Run:
     """One run through the steps that are left."""
 
-    def __init__(self, plan: Plan, left: Remaining, cluster: Cluster, deadline: Deadline, recorder: Recorder) -> None:
+    def __init__(
+        self,
+        plan: Plan,
+        left: Remaining,
+        cluster: Cluster,
+        deadline: Deadline,
+        health_checks: HealthChecks,
+        recorder: Recorder,
+    ) -> None:
         self._plan = plan
         self._left = left
         self._cluster = cluster
         self._deadline = deadline
+        self._health_checks = health_checks
         self._recorder = recorder
         self._accepted: set[Resource] = set()
         self._failed: dict[Resource, LogctlError] = {}
@@ -377,10 +390,8 @@ class _Run:
         """What the checks that the step names find; a cluster that cannot be looked at ends the run."""
         if not step.gates:
             return ()
-        from logctl.admin.nodes import checks
-
         try:
-            return tuple(finding.sentence for finding in checks.find(self._cluster, step.gates, self._deadline))
+            return self._health_checks(self._cluster, step.gates, self._deadline)
         except LogctlError as failure:
             self._halt = failure
             return (failure.message,)

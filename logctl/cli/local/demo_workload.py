@@ -24,7 +24,7 @@ from logctl.admin.groups.reader import GroupReader
 from logctl.admin.moves.limits import GATES, MoveLimits
 from logctl.admin.moves.move_partitions import MovePartitions
 from logctl.admin.records.text import LineFormat
-from logctl.admin.runner import Answer, Origin, plan_change
+from logctl.admin.runner import Answer, Origin, plan_change, run_health_checks
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.errors import LogctlError
@@ -150,7 +150,7 @@ class DemoWorkload:
             new = next(broker for broker in sorted(session.cluster.brokers) if broker not in before)
             pace = MoveLimits(_MOVE_BYTES_PER_S, allowed=GATES)
             plan = plan_change(session, MovePartitions({topic.name: (0,)}, (*before[1:], new), pace=pace)).plan
-            for _ in execute(plan, session.cluster, session.deadline):
+            for _ in execute(plan, session.cluster, session.deadline, run_health_checks):
                 if self._stopped.is_set():
                     return
             self._stopped.wait(_MOVE_EVERY_S * 2 / 3)
