@@ -135,22 +135,12 @@ def describe_each(
     cluster: Cluster, entities: Iterable[Entity], deadline: Deadline, names: Iterable[str] | None = None
 ) -> Gathered:
     """By entity: its settings (list of Config, by name), or why they could not be had."""
-    from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
-
     wanted = None if names is None else list(names)
-
-    def request(asked: list[Entity]) -> Message:
-        resources = [
-            DescribeConfigsResource(resource_type=kind, resource_name=name, configuration_keys=wanted)
-            for kind, name in (entity.resource for entity in asked)
-        ]
-        return DescribeConfigsRequest(resources=resources, include_synonyms=True, include_documentation=True)
-
     chosen = list(dict.fromkeys(entities))
     if not chosen:
         return Gathered({}, {})
     need(cluster, "DescribeConfigs", deadline)
-    gathered = ask_owners(cluster, chosen, request, deadline)
+    gathered = ask_owners(cluster, chosen, lambda owned: _describe_request(owned, wanted, detailed=True), deadline)
     found: dict[Any, list[Config]] = {}
     missing = dict(gathered.missing)
     by_resource = {entity.resource: entity for entity in chosen}
@@ -164,6 +154,39 @@ def describe_each(
             else:
                 missing[entity] = error
     return Gathered(found, missing)
+
+
+def topic_configs(
+    cluster: Cluster, topics: Iterable[str], deadline: Deadline, names: list[str] | None = None
+) -> tuple[dict[str, list[Any]], dict[str, LogctlError]]:
+    """By topic: the entries of the DescribeConfigs response, and the refusals. A deleted topic is in neither.
+
+    Cheaper than `describe_each` for many topics: no synonyms, no documentation, and no conversion to `Config`.
+    """
+    entries: dict[str, list[Any]] = {}
+    failures: dict[str, LogctlError] = {}
+    entities = [Entity("topic", topic) for topic in topics]
+    if not entities:
+        return entries, failures
+    for result in cluster.ask(_describe_request(entities, names, detailed=False), deadline).results:
+        error = _refusal(Entity("topic", result.resource_name), result)
+        if error is None:
+            entries[result.resource_name] = result.configs
+        elif result.error_code != errors.UNKNOWN_TOPIC_OR_PARTITION:
+            failures[result.resource_name] = error
+    return entries, failures
+
+
+def topic_overrides(entries: Iterable[Any]) -> dict[str, str]:
+    """The values that are set on the topic itself, among its entries from `topic_configs`."""
+    return {entry.name: entry.value or "" for entry in entries if entry.config_source == _SET_ON["topic"]}
+
+
+def _describe_request(entities: Iterable[Entity], names: list[str] | None, *, detailed: bool) -> Message:
+    from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
+
+    resources = [DescribeConfigsResource(*entity.resource, names) for entity in entities]
+    return DescribeConfigsRequest(resources=resources, include_synonyms=detailed, include_documentation=detailed)
 
 
 def _refusal(entity: Entity, result: Any) -> LogctlError | None:

@@ -22,10 +22,6 @@ if TYPE_CHECKING:
     from logctl.admin.changes.config_values import Types
     from logctl.client.configs import Config, Entity
 
-_TOPIC_CONFIG: Final = 2
-_SET_ON_THE_TOPIC: Final = 1
-
-
 State = Mapping[str, Any] | None
 """A resource as it can be observed, in plain values; None: it does not exist."""
 IN_PROGRESS: Final = "in_progress"
@@ -180,7 +176,7 @@ def observe(cluster: Cluster, wants: Wants, deadline: Deadline) -> Snapshot:
     topics, failures = topics_of(cluster, metadata)
     types: dict[str, str] = {}
     if wants.configs and topics:
-        types.update(add_configs(cluster, topics, failures, deadline))
+        types.update(_add_configs(cluster, topics, failures, deadline))
     names: tuple[str, ...] = ()
     if wants.near and wants.topics is not None and not {*topics, *failures}.issuperset(wants.topics):
         names = tuple(found.name for found in cluster.refresh(deadline, None).topics)
@@ -269,33 +265,18 @@ def _partition_from(entry: Any) -> Partition:
     )
 
 
-def add_configs(
+def _add_configs(
     cluster: Cluster, topics: dict[str, Topic], failures: dict[str, LogctlError], deadline: Deadline
 ) -> Types:
-    """Fill in the settings made on each topic; one that has gone meanwhile is taken out, one that is kept from us is
-    added to the failures. Answers the types of the settings."""
-    from logctl.client.configs import value_type
-    from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
+    """Fill in each topic's overrides, remove topics that were deleted meanwhile, and add refusals to `failures`.
+    Returns the types of the settings."""
+    from logctl.client.configs import topic_configs, topic_overrides, value_type
 
-    resources = [
-        DescribeConfigsResource(resource_type=_TOPIC_CONFIG, resource_name=name, configuration_keys=None)
-        for name in topics
-    ]
-    response = cluster.ask(DescribeConfigsRequest(resources=resources), deadline)
-    types: dict[str, str] = {}
-    for result in response.results:
-        name = result.resource_name
-        if result.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
-            topics.pop(name, None)
-        elif result.error_code:
-            failures[name] = refusal(f"settings of topic {name}", result.error_code, result.error_message)
-        else:
-            topics[name] = topics[name]._replace(configs=_overrides(result.configs))
-            if not types:
-                types = {entry.name: value_type(entry.config_type) for entry in result.configs}
-    return types
-
-
-def _overrides(configs: Iterable[Any]) -> dict[str, str]:
-    made_here = (entry for entry in configs if entry.config_source == _SET_ON_THE_TOPIC)
-    return {entry.name: entry.value if entry.value is not None else "" for entry in made_here}
+    described, refused = topic_configs(cluster, topics, deadline)
+    failures.update(refused)
+    for name in topics.keys() - described.keys() - refused.keys():
+        del topics[name]
+    for name, entries in described.items():
+        topics[name] = topics[name]._replace(configs=topic_overrides(entries))
+    first_entries = next((entries for entries in described.values() if entries), [])
+    return {entry.name: value_type(entry.config_type) for entry in first_entries}

@@ -47,7 +47,6 @@ from logctl.client.link import Address
 from logctl.client.positions import Place
 from logctl.client.routing import Cluster, ClusterBroker, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
-from logctl.wire import errors
 from logctl.wire.messages.metadata import MetadataRequest
 
 _PATIENCE_S: Final = 5.0
@@ -155,23 +154,16 @@ def look(
 
 def _with_min_isr(cluster: Cluster, view: ClusterView, deadline: Deadline) -> ClusterView:
     """Only of topics that lack a replica: of the others none can be below what it must have."""
-    from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
+    from logctl.client.configs import topic_configs
 
     names = [name for name, topic in view.topics.items() if any(missing(one) for one in topic.partitions)]
     if not names:
         return view
     need(cluster, "DescribeConfigs", deadline)
-    resources = [
-        DescribeConfigsResource(resource_type=2, resource_name=name, configuration_keys=["min.insync.replicas"])
-        for name in names
-    ]
-    response = cluster.ask(DescribeConfigsRequest(resources=resources), deadline)
-    fine = (errors.NONE, errors.UNKNOWN_TOPIC_OR_PARTITION)
-    refused = [one for one in response.results if one.error_code not in fine]
-    if refused:
-        what = f"settings of topic {refused[0].resource_name}"
-        raise refusal(what, refused[0].error_code, refused[0].error_message)
-    values = {one.resource_name: entry.value for one in response.results for entry in one.configs}
+    described, refused = topic_configs(cluster, names, deadline, ["min.insync.replicas"])
+    for error in refused.values():
+        raise error
+    values = {name: entry.value for name, entries in described.items() for entry in entries}
     return view._replace(min_isr={name: int(value) for name, value in values.items() if value})
 
 

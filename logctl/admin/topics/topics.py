@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.snapshot import Snapshot, Topic, Wants, observe, topic_from
 from logctl.client.deadline import Deadline
 from logctl.client.names import is_pattern, legal, unknown_topics
-from logctl.client.routing import Cluster, refusal
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
 
@@ -232,37 +232,17 @@ def _select(selection: TopicSelection, snapshot: Snapshot) -> FoundTopics:
 
 # -- settings --------------------------------------------------------------------------------------------------------
 
-_TOPIC_CONFIG: Final = 2
-_SET_ON_THE_TOPIC: Final = 1
 _MIN_ISR: Final = "min.insync.replicas"
-
-
-def settings_of(
-    cluster: Cluster, names: Iterable[str], deadline: Deadline, keys: Sequence[str] | None = None
-) -> tuple[dict[str, list[Any]], dict[str, LogctlError]]:
-    """The settings of each topic as DescribeConfigs reports them (`keys` only, when given), and why others are missing.
-    A topic that does not exist any more is in neither."""
-    from logctl.wire.messages.describe_configs import DescribeConfigsRequest, DescribeConfigsResource
-
-    found: dict[str, list[Any]] = {}
-    failures: dict[str, LogctlError] = {}
-    wanted = None if keys is None else list(keys)
-    resources = [DescribeConfigsResource(_TOPIC_CONFIG, name, wanted) for name in names]
-    for result in cluster.ask(DescribeConfigsRequest(resources=resources), deadline).results if resources else ():
-        if result.error_code == errors.NONE:
-            found[result.resource_name] = result.configs
-        elif result.error_code != errors.UNKNOWN_TOPIC_OR_PARTITION:
-            subject = f"settings of topic {result.resource_name}"
-            failures[result.resource_name] = refusal(subject, result.error_code, result.error_message)
-    return found, failures
 
 
 def min_isr_of(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> dict[str, int]:
     """The in-sync replicas each topic needs, as set on it or on the cluster; a topic that does not report it is left
     out."""
+    from logctl.client.configs import topic_configs
+
     found: dict[str, int] = {}
     for start in range(0, len(names), _TOPICS_PER_PAGE):
-        settings, _ = settings_of(cluster, names[start : start + _TOPICS_PER_PAGE], deadline, [_MIN_ISR])
+        settings, _ = topic_configs(cluster, names[start : start + _TOPICS_PER_PAGE], deadline, [_MIN_ISR])
         found.update({name: needed for name, configs in settings.items() if (needed := _min_isr(configs)) is not None})
     return found
 
@@ -276,19 +256,16 @@ def _with_settings(
     cluster: Cluster, topics: list[Topic], failures: dict[str, LogctlError], deadline: Deadline
 ) -> tuple[list[Topic], dict[str, int]]:
     """The topics with the settings made on each, without those that have gone meanwhile, and what they need in sync."""
+    from logctl.client.configs import topic_configs, topic_overrides
+
     names = [topic.name for topic in topics]
     try:
-        settings, refused = settings_of(cluster, names, deadline)
+        settings, refused = topic_configs(cluster, names, deadline)
     except (Unreachable, DeadlineExceeded) as silent:
         failures["settings"] = type(silent)(f"settings of topics: {silent.message}", silent.hint)
         return topics, {}
     failures.update(refused)
     needed = {name: least for name, configs in settings.items() if (least := _min_isr(configs)) is not None}
     there = [topic for topic in topics if topic.name in settings or topic.name in refused]
-    return [topic._replace(configs=_overrides(settings.get(topic.name))) for topic in there], needed
-
-
-def _overrides(configs: Iterable[Any] | None) -> dict[str, str] | None:
-    if configs is None:
-        return None
-    return {entry.name: entry.value or "" for entry in configs if entry.config_source == _SET_ON_THE_TOPIC}
+    overrides = {name: topic_overrides(entries) for name, entries in settings.items()}
+    return [topic._replace(configs=overrides.get(topic.name)) for topic in there], needed

@@ -34,7 +34,8 @@ _TOPICS_PER_PAGE: Final = 400
 
 
 def _compacted(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.topics.topics import TopicSelection, list_topics, settings_of
+    from logctl.admin.topics.topics import TopicSelection, list_topics
+    from logctl.client.configs import topic_configs
 
     found = list_topics(session.cluster, TopicSelection(), session.deadline)
     topics = {topic.name: topic for topic in found.topics}
@@ -42,7 +43,7 @@ def _compacted(session: Session, visible: Sequence[str]) -> ReadItems:
     items = []
     for start in range(0, len(names), _TOPICS_PER_PAGE):
         page = names[start : start + _TOPICS_PER_PAGE]
-        settings, refused = settings_of(session.cluster, page, session.deadline, [_POLICY, *_NUMBERS])
+        settings, refused = topic_configs(session.cluster, page, session.deadline, [_POLICY, *_NUMBERS])
         failures.update(refused)
         for name, configs in settings.items():
             values = {entry.name: entry.value for entry in configs}
