@@ -80,12 +80,6 @@ def request_parts(key: int, version: int, correlation_id: int, client_id: str | 
     return _joined(LENGTH.pack(len(head) + sum(map(len, parts))) + head, parts)
 
 
-def response_parts(key: int, version: int, correlation_id: int, body: Message) -> list[Any]:
-    """A whole response as a list of parts in sending order; `records` values inside are passed through uncopied."""
-    tail = b"\0" if API[key].response_header_is_flexible(version) else b""
-    return framed(correlation_id, tail, body.encode_parts(version))
-
-
 def framed(correlation_id: int, header_tail: bytes, parts: Sequence[Any]) -> list[Any]:
     """Length and response header in front of an encoded body; neighbouring bytes are joined."""
     size = 4 + len(header_tail) + sum(map(len, parts))

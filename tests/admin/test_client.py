@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 from support.ports import free_port
-from support.scripted import SILENCE, ScriptedCluster
+from support.scripted import SILENCE, ScriptedCluster, response_frame
 
 from logctl.client.connections import Client, Lost, parse_addresses
 from logctl.client.deadline import Deadline
@@ -18,7 +18,7 @@ from logctl.client.link import NotOffered
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import API
-from logctl.wire.frames import request_frame, response_parts
+from logctl.wire.frames import request_frame
 from logctl.wire.messages.api_versions import ApiVersion, ApiVersionsResponse
 from logctl.wire.messages.create_topics import CreateTopicsRequest
 from logctl.wire.messages.metadata import MetadataRequest
@@ -95,8 +95,8 @@ def test_requests_and_bytes_are_counted_over_all_connections() -> None:
         client.ask(address, MetadataRequest(topics=[]), deadline)
         grown = client.bytes_sent - before[0], client.bytes_received - before[1]
         request = request_frame(3, 13, 2, "logctl", MetadataRequest(topics=[]))
-        response = response_parts(3, 13, 2, cluster._metadata(MetadataRequest(topics=[]), 13))
-        assert grown == (len(request), sum(map(len, response)))
+        response = response_frame(3, 13, 2, cluster._metadata(MetadataRequest(topics=[]), 13))
+        assert grown == (len(request), len(response))
         cluster.brokers[1].hang_up()
         client.ask(address, MetadataRequest(topics=[]), deadline)
         assert client.requests_sent == 4

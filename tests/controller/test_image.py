@@ -216,7 +216,7 @@ def test_the_difference_of_two_images_names_topics_and_configs() -> None:
         assert [topic.name for topic in delta.deleted] == ["old"]
         assert [after.name for _, after in delta.changed] == ["grown"]
         assert delta.configs == ((ResourceType.TOPIC, "fresh"),)
-        assert not delta.brokers_changed
+        assert delta.new.brokers is delta.old.brokers
 
 
 def test_equal_replica_lists_are_one_object() -> None:

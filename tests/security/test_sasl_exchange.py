@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 from scramp import ScramMechanism
+from support.scripted import response_frame
 
 from logctl.errors import AccessDenied, LogctlError, UsageError
 from logctl.security.sasl.client import Login
@@ -14,7 +15,7 @@ from logctl.security.secrets import Secret
 from logctl.wire import errors
 from logctl.wire.api import API
 from logctl.wire.connection import ClientConversation
-from logctl.wire.frames import read_request_header, response_parts
+from logctl.wire.frames import read_request_header
 from logctl.wire.messages.api_versions import ApiVersion, ApiVersionsResponse
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateResponse
 from logctl.wire.messages.sasl_handshake import SaslHandshakeResponse
@@ -35,7 +36,7 @@ class Broker:
         api = API[header.api_key]
         self.asked.append(api.name)
         response = getattr(self, api.name)(api.request.decode(frame, header.version, position)[0])
-        return b"".join(map(bytes, response_parts(header.api_key, header.version, header.correlation_id, response)))
+        return response_frame(header.api_key, header.version, header.correlation_id, response)
 
     def ApiVersions(self, request: Any) -> Any:  # noqa: N802
         rows = [ApiVersion(api_key=key, max_version=api.versions.highest) for key, api in API.items()]

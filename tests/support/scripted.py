@@ -17,7 +17,7 @@ from typing import Any
 
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
-from logctl.wire.frames import read_request_header, response_parts
+from logctl.wire.frames import framed, read_request_header
 from logctl.wire.messages.api_versions import ApiVersion, ApiVersionsResponse
 from logctl.wire.messages.metadata import (
     MetadataResponse,
@@ -103,9 +103,7 @@ class ScriptedBroker:
         if response is SILENCE:
             return True
         if not isinstance(response, bytes):
-            response = b"".join(
-                bytes(part) for part in response_parts(header.api_key, header.version, header.correlation_id, response)
-            )
+            response = response_frame(header.api_key, header.version, header.correlation_id, response)
         connection.sendall(response)
         return True
 
@@ -187,3 +185,9 @@ class ScriptedCluster:
 def topic_id(name: str) -> bytes:
     """The identifier a scripted cluster gives to a topic."""
     return name.encode().ljust(16, b"\0")[:16]
+
+
+def response_frame(key: int, version: int, correlation_id: int, body: Any) -> bytes:
+    """A whole response, length and header included."""
+    tagged_fields = b"\0" if API[key].response_header_is_flexible(version) else b""
+    return b"".join(map(bytes, framed(correlation_id, tagged_fields, body.encode_parts(version))))

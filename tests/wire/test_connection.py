@@ -6,12 +6,13 @@ import struct
 from typing import Any
 
 import pytest
+from support.scripted import response_frame
 
 from logctl.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import API, API_VERSIONS, Api
 from logctl.wire.connection import ClientConversation, CorrelatedResponse, NotOffered
-from logctl.wire.frames import RequestHeader, read_request_header, response_parts
+from logctl.wire.frames import RequestHeader, read_request_header
 from logctl.wire.messages.api_versions import ApiVersion, ApiVersionsRequest, ApiVersionsResponse
 from logctl.wire.messages.fetch import FetchRequest
 from logctl.wire.messages.heartbeat import HeartbeatRequest, HeartbeatResponse
@@ -38,7 +39,7 @@ def received(parts: list[Any]) -> tuple[RequestHeader, Any]:
 
 def answer_to(header: RequestHeader, response: Message, version: int | None = None) -> bytes:
     version = header.version if version is None else version
-    return b"".join(map(bytes, response_parts(header.api_key, version, header.correlation_id, response)))
+    return response_frame(header.api_key, version, header.correlation_id, response)
 
 
 def put(client: ClientConversation, data: bytes, piece: int = 1 << 16) -> list[CorrelatedResponse]:

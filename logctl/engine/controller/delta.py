@@ -21,10 +21,6 @@ class Delta(NamedTuple):
     changed: tuple[tuple[TopicImage, TopicImage], ...] = ()
     configs: tuple[Resource, ...] = ()
 
-    @property
-    def brokers_changed(self) -> bool:
-        return self.old.brokers is not self.new.brokers
-
 
 def difference(old: Image, new: Image, records: Iterable[Any] | None = None) -> Delta:
     """Compare two images. With the `records` that lie between them only what they speak of is looked at."""

@@ -38,7 +38,7 @@ def test_a_classic_group_is_taken_over_while_it_works(stage: Stage):
     new = stage.consume("new")
     assert (new.member_epoch, given(new)) == (2, {}), "the classic members still hold everything"
     group = stage.shard.groups["g"]
-    assert len(group.classic_members()) == 2
+    assert sum(member.classic is not None for member in group.members.values()) == 2
     assert stage.committed() == {"t": {0: 5}}
 
     # The classic members are told to join again and say what they own. One may keep all, and is up to date at once.

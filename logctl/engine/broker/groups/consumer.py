@@ -285,16 +285,10 @@ class ConsumerGroup:
     def reads(self, topic: str) -> bool:
         return any(topic in self.topics_of(member) for member in self.members.values())
 
-    def readers_of(self, regex: str) -> int:
-        return sum(member.regex == regex for member in self.members.values())
-
     def assignor(self, default: str) -> str:
         """What most members ask for."""
         asked = Counter(member.server_assignor for member in self.members.values() if member.server_assignor)
         return min(asked, key=lambda name: (-asked[name], name)) if asked else default
-
-    def classic_members(self) -> list[ConsumerGroupMember]:
-        return [member for member in self.members.values() if member.classic is not None]
 
     def supports_classic(self, protocol_type: str, names: list[str]) -> bool:
         """Whether a classic member with these protocols may join: it is a consumer, and the classic members have one
