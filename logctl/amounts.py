@@ -1,10 +1,11 @@
-"""Amounts with units: '10MiB', '7d', '10MiB/s'; and settings that are one."""
+"""Sizes and rates with units ('10MiB', '10MiB/s'), and settings whose values may have a unit."""
 
 from __future__ import annotations
 
 import re
 from typing import Final
 
+from logctl.durations import span_ms
 from logctl.errors import UsageError
 
 _SIZES: Final = {
@@ -13,15 +14,10 @@ _SIZES: Final = {
     "k": 2**10, "m": 2**20, "g": 2**30, "t": 2**40,
     "kib": 2**10, "mib": 2**20, "gib": 2**30, "tib": 2**40,
 }  # fmt: skip
-_TIMES_MS: Final = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000, "w": 604_800_000}
 _SETTING_MS: Final = {"ms": 1, "seconds": 1000, "minutes": 60_000, "hours": 3_600_000}
 """Last word of a setting's name -> its unit."""
 
 _SIZE: Final = re.compile(r"(\d+(?:\.\d*)?|\.\d+)\s*([a-z]*)", re.IGNORECASE | re.ASCII)
-_TIME: Final = re.compile(
-    r"(\d+(?:\.\d*)?)\s*(?:(ms|s|m|h|d|w)|(?:(s)ec(?:ond)?|(m)in(?:ute)?|(h)our|(d)ay|(w)eek)s?)(?![a-z])\s*",
-    re.IGNORECASE | re.ASCII,
-)
 _WHOLE: Final = re.compile(r"[+-]?\d+(\.\d*)?(e[+-]?\d+)?", re.IGNORECASE | re.ASCII)
 
 SMALL_BYTES_PER_S: Final = 1024
@@ -40,14 +36,6 @@ def size_bytes(text: str) -> float | None:
     return None if found is None or factor is None else float(found[1]) * factor
 
 
-def span_ms(text: str) -> float | None:
-    """'7d', '30 days' or '1d 12h' in milliseconds; None for what is no duration with a unit."""
-    parts = list(_TIME.finditer(text.strip()))
-    if not parts or _TIME.sub("", text.strip()):
-        return None
-    return sum(float(part[1]) * _TIMES_MS[str(part[part.lastindex or 0]).lower()] for part in parts)
-
-
 def plain_setting(name: str, text: str) -> str:
     """The value of a setting as a cluster takes it: '7d' of retention.ms becomes '604800000', '1KiB' of retention.bytes
     becomes '1024'. Other texts stay as they are. Raises UsageError for a unit that does not fit."""
@@ -55,7 +43,7 @@ def plain_setting(name: str, text: str) -> str:
         return text
     last = name.rpartition(".")[2]
     if last in _SETTING_MS:
-        found, unit = span_ms(text), _SETTING_MS[last]
+        found, unit = span_ms(text.lower()), _SETTING_MS[last]
         hint = f"write 7d, 12h, 30m, 10s or 500ms, or a plain number of {'milliseconds' if last == 'ms' else last}"
         return _whole(name, text, None if found is None else found / unit, "a duration", hint)
     if is_size(name) or is_byte_rate(name):

@@ -1,4 +1,4 @@
-"""How long, as an operator writes it. Apart from the options, so that completion can ask without starting Typer."""
+"""The grammar of durations, for options, settings, playbooks and the dashboard's filters."""
 
 from __future__ import annotations
 
@@ -7,26 +7,53 @@ from typing import Final
 
 from logctl.errors import UsageError
 
-_DURATION: Final = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h)?")
+_TERM: Final = r"(\d+(?:\.\d*)?)\s*([A-Za-z]+)\s*"
+_UNITS_MS: Final = {
+    "ms": 1,
+    **dict.fromkeys(("s", "sec", "secs", "second", "seconds"), 1000),
+    **dict.fromkeys(("m", "min", "mins", "minute", "minutes"), 60_000),
+    **dict.fromkeys(("h", "hour", "hours"), 3_600_000),
+    **dict.fromkeys(("d", "day", "days"), 86_400_000),
+    **dict.fromkeys(("w", "week", "weeks"), 604_800_000),
+}
 _BARE_TIMEOUT_MAX_S: Final = 600
-_UNITS_S: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
+
+
+def span_ms(text: str) -> float | None:
+    """'7d', '30 days' or '1d 12h' in milliseconds; None unless the text is a duration with units.
+
+    Units may have any case, except 'M': a month that is read as a minute would trim nearly a whole topic. Callers that
+    accept 'M' for minutes pass the text in lower case.
+    """
+    if not re.fullmatch(f"(?:{_TERM})+", text.strip()):
+        return None
+    total_ms = 0.0
+    for number, unit in re.findall(_TERM, text):
+        if unit == "M" or unit.lower() not in _UNITS_MS:
+            return None
+        total_ms += float(number) * _UNITS_MS[unit.lower()]
+    return total_ms if total_ms < float("inf") else None
 
 
 def parse_duration_s(text: str) -> float:
-    """'30', '30s', '500ms', '2m', '1h' in seconds. Raises UsageError."""
-    found = _DURATION.fullmatch(text.strip())
-    if found is None or float(found[1]) == 0:
-        raise UsageError(f"{text!r} is not a duration", "write it as 30, 30s, 500ms, 2m or 1h")
-    return float(found[1]) * _UNITS_S[found[2] or "s"]
+    """A duration above zero, in seconds. A number without a unit means seconds. Raises UsageError."""
+    duration_ms = span_ms(f"{text}s" if _is_bare_number(text) else text)
+    if not duration_ms:
+        raise UsageError(f"{text!r} is not a duration", "write it as 30, 30s, 500ms, 2m, 1h, 7d or 1w")
+    return duration_ms / 1000
 
 
 def parse_timeout_s(text: str) -> float:
     """As `parse_duration_s`, for --timeout, which Apache's tools take in milliseconds: a long time needs its unit."""
     timeout_s = parse_duration_s(text)
-    if timeout_s > _BARE_TIMEOUT_MAX_S and text.strip()[-1].isdigit():
+    if timeout_s > _BARE_TIMEOUT_MAX_S and _is_bare_number(text):
         number = text.strip()
         raise UsageError(
             f"--timeout {number} may mean seconds or, as for Apache's tools, milliseconds",
             f"write --timeout {number}ms or --timeout {number}s",
         )
     return timeout_s
+
+
+def _is_bare_number(text: str) -> bool:
+    return text.strip().replace(".", "", 1).isdecimal()

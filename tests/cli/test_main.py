@@ -175,7 +175,7 @@ def test_durations(text: str, seconds: float) -> None:
     assert parse_duration_s(text) == pytest.approx(seconds)
 
 
-@pytest.mark.parametrize("text", ["", "0", "-1", "1d", "1e3", "inf", "1 s s"])
+@pytest.mark.parametrize("text", ["", "0", "-1", "1y", "1e3", "inf", "1 s s"])
 def test_what_is_no_duration_is_refused(text: str) -> None:
     with pytest.raises(errors.UsageError):
         parse_duration_s(text)

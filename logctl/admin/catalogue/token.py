@@ -69,11 +69,11 @@ def expire(
 
 def _period_ms(text: str | None) -> int:
     from logctl.admin.access.tokens import UNSET_MS
-    from logctl.amounts import span_ms
+    from logctl.durations import span_ms
 
     if text is None:
         return UNSET_MS
-    period_ms = span_ms(text)
+    period_ms = span_ms(text.lower())
     if period_ms is None or not 1 <= period_ms < _LONGEST_MS:
         raise UsageError(f"{text!r} is not a duration", "write it as 30m, 12h or 7d")
     return int(period_ms)

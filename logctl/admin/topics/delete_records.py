@@ -14,7 +14,6 @@ an estimate by that share; only whole segments free disk space.
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -39,6 +38,7 @@ from logctl.client.positions import (
     resolve,
 )
 from logctl.client.routing import Cluster, refusal
+from logctl.durations import span_ms
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
 from logctl.wire.schema import Message
@@ -234,18 +234,12 @@ def cut_of(offset: int | None, before: str | None) -> Position:
         return Position(PositionKind.OFFSET, offset)
     if before is None:
         return END
-    ago_ms = _ago_ms(before)
-    if ago_ms is None:
-        ago_ms = parse_time_ms(before, ", or an age such as 2h or 7d; for an offset, use --before-offset")
-    return Position(PositionKind.TIME, ago_ms)
-
-
-def _ago_ms(text: str) -> int | None:
-    """The moment so long ago: '2h', '7d'; None for what is no duration."""
-    found = re.fullmatch(r"([0-9]+)(s|m|h|d)", text.strip())
-    if found is None:
-        return None
-    return round(time.time() * 1000) - int(found[1]) * {"s": 1, "m": 60, "h": 3600, "d": 86400}[found[2]] * 1000
+    age_ms = span_ms(before)
+    if age_ms is None:
+        time_ms = parse_time_ms(before, ", or an age such as 2h or 7d; for an offset, use --before-offset")
+    else:
+        time_ms = max(0, round(time.time() * 1000 - age_ms))  # negative timestamps have other meanings in ListOffsets
+    return Position(PositionKind.TIME, time_ms)
 
 
 _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0, "offset": 42}], "version": 1}'

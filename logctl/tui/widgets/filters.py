@@ -13,6 +13,7 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final
 
+from logctl.durations import span_ms
 from logctl.errors import UsageError
 from logctl.tui.data.collect import Item
 from logctl.tui.widgets.columns import TableColumn
@@ -21,10 +22,7 @@ Keep = Callable[[Item], bool]
 
 _PART: Final = re.compile(r"(!?)(?:(re:)(.+)|([A-Za-z][\w-]*)(>=|<=|=|>|<)(.*)|(.+))")
 _NUMBER: Final = re.compile(r"(-?\d+(?:\.\d+)?)\s*([A-Za-z]*)")
-_FACTORS: Final = {
-    "": 1, "b": 1, "k": 1000, "ms": 1, "s": 1000, "m": 60_000, "min": 60_000, "h": 3_600_000, "d": 86_400_000,
-    "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
-}  # fmt: skip
+_FACTORS: Final = {"": 1, "b": 1, "k": 1000, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40}
 
 
 def keep(text: str, columns: Sequence[TableColumn]) -> Keep | None:
@@ -109,6 +107,9 @@ _COMPARISONS: Final[dict[str, Callable[[float, float], bool]]] = {
 
 
 def _number(text: str) -> float:
+    duration_ms = span_ms(text.removeprefix("-").lower())
+    if duration_ms is not None:
+        return -duration_ms if text.startswith("-") else duration_ms
     found = _NUMBER.fullmatch(text)
     if found is None or found[2].lower() not in _FACTORS:
         raise UsageError(f"{text!r} is not a number", "write it as 1000, 10MiB or 5m")

@@ -1,0 +1,79 @@
+"""Options, settings, `topic trim` and the dashboard's filters read durations alike."""
+
+from __future__ import annotations
+
+import random
+from contextlib import suppress
+from types import SimpleNamespace
+
+import pytest
+
+from logctl.admin.topics import delete_records
+from logctl.amounts import plain_setting
+from logctl.durations import parse_duration_s, span_ms
+from logctl.errors import UsageError
+from logctl.tui.widgets.filters import keep
+
+NOW_S = 1_800_000_000
+SPELLINGS = {
+    1: "ms MS",
+    1000: "s S sec secs second seconds",
+    60 * 1000: "m min mins minute Minutes",
+    3600 * 1000: "h H hour hours",
+    24 * 3600 * 1000: "d day DAYS",
+    7 * 24 * 3600 * 1000: "w week weeks",
+}
+
+
+@pytest.fixture(autouse=True)
+def fixed_time(monkeypatch):
+    monkeypatch.setattr(delete_records, "time", SimpleNamespace(time=lambda: NOW_S))
+
+
+def trim_age_ms(text):
+    return NOW_S * 1000 - delete_records.cut_of(None, text).value
+
+
+def filter_equals(text, value_ms):
+    column = SimpleNamespace(title="AGE", value=lambda item: item["age"])
+    return keep(f"age>={text} age<={text}", [column])({"age": value_ms})
+
+
+def test_a_duration_has_the_same_value_everywhere():
+    chance = random.Random(1)
+    for _ in range(500):
+        text, expected_ms = "", 0
+        for unit_ms in chance.sample(list(SPELLINGS), chance.randint(1, 3)):
+            number = chance.randint(1, 400) / (1 if unit_ms == 1 else 4)
+            space = chance.choice(("", " "))
+            text += f"{number:g}{space}{chance.choice(SPELLINGS[unit_ms].split())}{space}"
+            expected_ms += int(number * unit_ms)
+        assert parse_duration_s(text) == expected_ms / 1000, text
+        assert plain_setting("retention.ms", text) == str(expected_ms), text
+        assert trim_age_ms(text) == expected_ms, text
+        assert filter_equals(text.replace(" ", ""), expected_ms), text
+
+
+def test_random_text_is_a_positive_duration_or_a_usage_error():
+    chance = random.Random(2)
+    for _ in range(5000):
+        text = "".join(chance.choices([*"0019..- msMhdwe²", "min", "9" * 400], k=chance.randint(0, 5)))
+        with suppress(UsageError):
+            assert 0 < parse_duration_s(text) < float("inf"), text
+
+
+@pytest.mark.parametrize("text", ["", "5", "h", "1h30", "1y", "1mss", "-1s", "1h,2m", "1MiB"])
+def test_every_number_needs_a_unit_of_time(text):
+    assert span_ms(text) is None
+
+
+def test_a_capital_m_means_minutes_in_settings_and_filters_but_trims_nothing():
+    assert plain_setting("retention.ms", "1M") == "60000"
+    assert filter_equals("-1M", -60_000)
+    with pytest.raises(UsageError):
+        trim_age_ms("1M")
+
+
+def test_trim_accepts_ages_from_zero_and_stops_at_1970():
+    assert trim_age_ms("0s") == 0
+    assert trim_age_ms("9999w") == NOW_S * 1000
