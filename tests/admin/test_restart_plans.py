@@ -5,8 +5,11 @@ from __future__ import annotations
 import pytest
 
 from logctl.admin.changes.snapshot import Partition, Resource, Snapshot, Topic
+from logctl.admin.moves.facts import DISKS
+from logctl.admin.moves.goals import MoveGoal
+from logctl.admin.moves.reassign import FillNode
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.nodes.demote import DemoteNode
-from logctl.admin.nodes.fill import FillNode, shares
 from logctl.admin.nodes.restart import RestartNodes, blocked_by
 from logctl.client.connections import parse_addresses
 from logctl.client.routing import ClusterBroker
@@ -29,6 +32,10 @@ def snapshot(*topics: Topic, racks: dict[int, str | None] | None = None) -> Snap
     racks = racks or dict.fromkeys((1, 2, 3))
     brokers = {node: ClusterBroker(node, WHERE, rack) for node, rack in racks.items()}
     return Snapshot("cluster", brokers, {one.name: one for one in topics})
+
+
+def shares(broker: int, seen: Snapshot) -> list[TargetReplicas]:
+    return MoveGoal("replicas", fill=broker).targets(seen)[0]
 
 
 def node(node_id: int) -> LocalNode:
@@ -62,6 +69,16 @@ def test_a_new_broker_gets_its_share_from_those_that_hold_the_most() -> None:
     found = {f"{one.place[0]}:{one.place[1]}": one.replicas for one in shares(3, seen)}
     assert found == {"a:0": (1, 3), "b:0": (3, 2), "a:1": (3, 1), "b:1": (2, 3)}
     assert FillNode(1).plan(seen).notes == ("broker 1 already has its share of the replicas",)
+
+
+def test_a_new_broker_gets_its_share_of_the_bytes_with_its_share_of_the_replicas() -> None:
+    sizes = {("a", number): 1000 if number >= 6 else 0 for number in range(12)}
+    seen = snapshot(topic("a", *[(1,), (2,)] * 6))._replace(states={DISKS: {"sizes": sizes}})
+    assert sorted(sizes[target.place] for target in shares(3, seen)) == [0, 0, 1000, 1000]
+
+
+def test_filling_a_broker_moves_nothing_between_the_others() -> None:
+    assert [target.replicas for target in shares(3, snapshot(topic("a", *[(1,)] * 6)))] == [(3,), (3,)]
 
 
 def test_replicas_in_different_racks_stay_in_different_racks() -> None:

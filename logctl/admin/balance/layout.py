@@ -29,7 +29,7 @@ class PlacedPartition(NamedTuple):
 class BalanceGoal(NamedTuple):
     """`racks`: the running brokers with their racks. `by`: what each gets its share of; None: only what must move does.
     `replace`: the new broker for each old one. `excluded` brokers neither give nor take. `room_bytes`: what a broker
-    may get in addition, where that is known."""
+    may get in addition, where that is known. `fill`: the only broker that receives replicas, with `by` 'replicas'."""
 
     racks: Mapping[int, str | None]
     by: Measure | None = None
@@ -40,6 +40,7 @@ class BalanceGoal(NamedTuple):
     repair_racks: bool = False
     leaders: bool = False
     room_bytes: Mapping[int, int] = MappingProxyType({})
+    fill: int | None = None
 
     @property
     def leaving(self) -> frozenset[int]:

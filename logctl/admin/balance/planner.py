@@ -22,7 +22,7 @@ from logctl.admin.balance.leaders import balance_leaders
 from logctl.admin.balance.placement import place_demanded
 from logctl.admin.balance.search import improve
 from logctl.admin.balance.shares import Shares, are_reached, shares_of
-from logctl.admin.balance.transfers import cheapest_first, even_out
+from logctl.admin.balance.transfers import cheapest_first, even_out, fill_broker
 from logctl.client.positions import Place
 
 _ROUNDS_MAX: Final = 20
@@ -44,7 +44,9 @@ def balance(partitions: Iterable[PlacedPartition], goal: BalanceGoal) -> Balance
     layout = ReplicaLayout(partitions, goal)
     before = dict(layout.load)
     least_bytes, reached = place_demanded(layout), True
-    if goal.by is not None and layout.brokers:
+    if goal.fill is not None:
+        reached = fill_broker(layout, goal.fill, shares_of(layout)[goal.fill].target)
+    elif goal.by is not None and layout.brokers:
         order = cheapest_first(layout)
         shares = _share_out(layout, order)
         least_bytes = max(least_bytes, _least_bytes(layout, shares, before, order))

@@ -12,6 +12,7 @@ worth the bytes.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Iterator
 from typing import Final
 
@@ -37,6 +38,34 @@ def even_out(layout: ReplicaLayout, shares: Shares, order: list[int]) -> bool:
     while not are_reached(layout, shares) and _Round(layout, shares, order).run():
         changed = True
     return changed
+
+
+def fill_broker(layout: ReplicaLayout, broker: int, share: int) -> bool:
+    """Move replicas from the fullest brokers to `broker`; returns whether it then holds `share` replicas.
+
+    The cheapest partitions would leave the broker idle, so each is chosen by the bytes that the broker still lacks per
+    missing replica. Equal sizes go by partition number, which gives the broker a part of every topic.
+    """
+    count, sizes = layout.count, layout.sizes
+    total_bytes = sum(size * len(replicas) for size, replicas in zip(sizes, layout.replicas, strict=True))
+    held_bytes = sum(size for size, replicas in zip(sizes, layout.replicas, strict=True) if broker in replicas)
+    missing_bytes = total_bytes * share // max(1, sum(map(len, layout.replicas))) - held_bytes
+    candidates = [index for index, partition in enumerate(layout.partitions) if not partition.pinned]
+    candidates.sort(key=lambda index: (sizes[index], layout.partitions[index].place[1]))
+    while candidates and count[broker] < share:
+        index = _pop_nearest(candidates, sizes, missing_bytes // (share - count[broker]))
+        fuller = [source for source in layout.replicas[index] if count.get(source, 0) > count[broker] + 1]
+        if sources := [(count[source], source) for source in fuller if layout.may_move(index, source, broker)]:
+            layout.assign(index, substituted(layout.replicas[index], max(sources)[1], broker))
+            missing_bytes -= sizes[index]
+    return count[broker] >= share
+
+
+def _pop_nearest(by_size: list[int], sizes: list[int], wanted_bytes: int) -> int:
+    """Remove and return the first of the partitions whose size is nearest to `wanted_bytes`."""
+    above = bisect_left(by_size, wanted_bytes, key=sizes.__getitem__)
+    nearest = min(by_size[max(0, above - 1) : above + 1], key=lambda index: abs(sizes[index] - wanted_bytes))
+    return by_size.pop(bisect_left(by_size, sizes[nearest], key=sizes.__getitem__))
 
 
 class _Round:

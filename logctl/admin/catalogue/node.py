@@ -50,8 +50,8 @@ def undrain(
     `logctl reassign rollback` gives it the very replicas that it had.
     """
     from logctl.admin.moves.limits import pace_of
+    from logctl.admin.moves.reassign import FillNode
     from logctl.admin.nodes.cordon import with_cordon
-    from logctl.admin.nodes.fill import FillNode
 
     return with_cordon(f"undrain node {node}", node, False, FillNode(node, pace_of(throttle, batch)))
 
@@ -88,7 +88,7 @@ def fill(
     cluster goes on moving. A throttle is removed at the end; after an interruption `logctl audit resume` does that.
     """
     from logctl.admin.moves.limits import pace_of
-    from logctl.admin.nodes.fill import FillNode
+    from logctl.admin.moves.reassign import FillNode
 
     return FillNode(node, pace_of(throttle, batch))
 

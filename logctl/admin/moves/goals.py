@@ -31,6 +31,7 @@ class MoveGoal(NamedTuple):
     tolerance_percent: int = 5
     pinned: tuple[str, ...] = ()
     excluded: tuple[int, ...] = ()
+    fill: int | None = None
 
     @property
     def title(self) -> str:
@@ -77,16 +78,19 @@ class MoveGoal(NamedTuple):
         affected = [one for one in partitions if one.place[0] in self.factors or leaving & {*one.partition.replicas}]
         refuse_leaderless(affected)
         pinned = {name for name in snapshot.topics if any(fnmatchcase(name, pattern) for pattern in self.pinned)}
+        # While one broker is filled, no other receives replicas, and `node undrain` lifts its cordon in the same plan.
+        closed = facts.closed_brokers if self.fill is None else frozenset()
         goal = BalanceGoal(
             {one.node_id: one.rack for one in snapshot.brokers.values()},
             self.by,
             self.tolerance_percent,
             frozenset(self.drain),
             self.replace,
-            facts.closed_brokers.union(self.excluded) - leaving,
+            closed.union(self.excluded) - leaving,
             self.repair_racks,
             self.leaders,
             room_bytes(facts.log_dirs),
+            self.fill,
         )
         found = balance((self._placed(one, facts, one.place[0] in pinned) for one in partitions), goal)
         wanted = {one.place: one.target for one in affected if one.is_moving} | found.moved

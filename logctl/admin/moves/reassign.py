@@ -8,10 +8,11 @@ from logctl.admin.changes.operation import Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.moves.facts import WRITE_RATES
 from logctl.admin.moves.goals import MoveGoal
-from logctl.admin.moves.held import chosen_partitions
+from logctl.admin.moves.held import chosen_partitions, refuse_unknown
 from logctl.admin.moves.journalled import find_reassignment
 from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.log_dir_moves import moves_in_file
+from logctl.admin.moves.move_partitions import MovePartitions
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, summary_lines
 from logctl.admin.moves.reassignments import TargetReplicas, by_topic
 from logctl.admin.moves.report import report_of
@@ -58,6 +59,32 @@ class Reassign(NamedTuple):
         if not plan.steps:
             return plan._replace(notes=(f"{plan.title}: no replica has to move",), warnings=tuple(report["risks"]))
         return plan._replace(summary=summary_lines(report) if found.waves else ())
+
+
+class FillNode(NamedTuple):
+    """Move replicas to the broker until it holds as many as the others do on average."""
+
+    node_id: int
+    pace: MoveLimits = MoveLimits()
+
+    def check(self) -> None:
+        """Raises UsageError."""
+        self.pace.check()
+
+    def wants(self) -> Wants:
+        return Wants(None, looks=looks_for(self.pace))
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        refuse_unknown(self.node_id, snapshot)
+        title = f"give broker {self.node_id} its share of the replicas"
+        wanted, _ = MoveGoal("replicas", fill=self.node_id).targets(snapshot)
+        if not wanted:
+            return Plan(
+                title,
+                notes=(f"broker {self.node_id} already has its share of the replicas",),
+                cluster_id=snapshot.cluster_id,
+            )
+        return MovePartitions({}, listed=tuple(wanted), pace=self.pace).plan(snapshot)._replace(title=title)
 
 
 class RollBack(NamedTuple):
