@@ -5,8 +5,8 @@
 Against a local node of ours, each in a process of its own and in turns: `logctl`, Apache's kafka-topics (JVM flags as
 its script gives them), kafka-python's admin command and kcat; then ten calls of Apache's scripts, by `logctl apache`
 and by the class behind the script. Shown are medians of CPU and wall time, the peak of
-memory, and the ratios in this one run. Then the large clusters of admin_topics.py and admin_lag.py. A goal that is
-missed is marked; nothing is asserted. The machine should be quiet.
+memory, and the ratios in this one run. Then the large clusters of admin_topics.py and admin_lag.py. Each goal is
+printed as met or missed; nothing is asserted. The machine should be quiet.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from typing import NamedTuple
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from bench.table import verdict  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
 BIN = Path(sys.executable).parent
@@ -151,19 +152,15 @@ def told_of(row: Row, middles: dict[str, Used]) -> list[str]:
     used = middles[row.name]
     limits = row.wall_ms, row.cpu_ms, row.peak_mib
     goals = [
-        goal(f"{what} at most {limit:g}", value, limit)
+        verdict(what, value, limit)
         for what, value, limit in zip(("wall", "CPU", "peak"), used, limits, strict=True)
         if limit is not None
     ]
     for other, limit in row.at_most.items():
         if other in middles:
             ratio = used.wall_ms / middles[other].wall_ms
-            goals.append(goal(f"{ratio:.2f}x {other}, at most {limit:g}x", ratio, limit))
+            goals.append(verdict(f"ratio to {other}", ratio, limit))
     return [row.name, *(f"{value:.0f}" for value in used), "; ".join(goals)]
-
-
-def goal(text: str, value: float, limit: float) -> str:
-    return text + ("" if value <= limit else " MISSED")
 
 
 def large(rounds: int) -> None:

@@ -27,6 +27,7 @@ from typing import Any
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from bench.table import verdict  # noqa: E402
 from support.scripted import ScriptedBroker, ScriptedCluster, topic_id  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
@@ -151,7 +152,14 @@ def main() -> None:
             child(what, cluster.bootstrap)
             rows.append([what, *(median(measured, key) for key in ("first_s", "all_s", "cpu_s", "peak_mib"))])
         print(tabulate(rows, ["what", "first row s", "all s", "CPU s", "peak MiB"], disable_numparse=True))
+        print_goals(rows)
         print("requests by broker:", ", ".join(f"{name} {counts}" for name, counts in cluster.seen().items()))
+
+
+def print_goals(rows: list[list[str]]) -> None:
+    for command, first_s, all_s, _, peak_mib in rows:
+        for title, value, limit in (("first row s", first_s, 1), ("all s", all_s, 5), ("peak MiB", peak_mib, 200)):
+            print(verdict(f"{command}: {title}", float(value), limit))
 
 
 def median(measured: list[dict[str, float]], key: str) -> str:

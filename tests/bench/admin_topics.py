@@ -23,7 +23,7 @@ from typing import Any
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
-from bench.admin_lag import BROKERS, Prepared  # noqa: E402
+from bench.admin_lag import BROKERS, Prepared, print_goals  # noqa: E402
 from support.scripted import ScriptedCluster, topic_id  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
@@ -125,6 +125,7 @@ def main() -> None:
             medians = [f"{statistics.median(column):.2f}" for column in zip(*measured, strict=True)]
             rows.append([command, *medians])
     print(tabulate(rows, ["what", "first row s", "all s", "CPU s", "peak MiB"], disable_numparse=True))
+    print_goals([row for row in rows if row[0].startswith("topic describe")])
 
 
 def serve(topics: int, partitions: int) -> None:

@@ -45,6 +45,7 @@ class OurNode:
     port: int
     settings: dict[str, str]
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
+    program: tuple[str, ...] = (sys.executable, "-m", "logctl")
 
     @property
     def address(self) -> str:
@@ -60,7 +61,7 @@ class OurNode:
         if not config.exists():
             self._format(config)
         with (self.directory / "node.log").open("ab") as log:
-            command = [sys.executable, "-m", "logctl", "node", "start", "--config", str(config)]
+            command = [*self.program, "node", "start", "--config", str(config)]
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         deadline = time.monotonic() + timeout_s
         while not answers(f"127.0.0.1:{self.port}", 2.0):
@@ -82,7 +83,7 @@ class OurNode:
             "log.dirs": str(self.directory / "data"),
         }
         config.write_text("".join(f"{name}={value}\n" for name, value in {**own, **self.settings}.items()))
-        command = [sys.executable, "-m", "logctl", "node", "format", "--config", str(config)]
+        command = [*self.program, "node", "format", "--config", str(config)]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
 

@@ -80,7 +80,7 @@ GOALS = (
     Goal("ratio of these two", "latency: ratio", 1.3, at_most=True, ratio=False),
     Goal("1 million keys: s", "keys 1: s", 0, at_most=True),
     Goal("10 million keys: s", "keys 10: s", 0, at_most=True),
-    Goal("10 million keys / 1 million: time", "keys: ratio", 0, at_most=True, ratio=False),
+    Goal("10 million keys / 1 million: time, linear", "keys: ratio", 10, at_most=True, ratio=False),
     Goal("10 million keys: memory of the cleaner, MiB", "keys 10: MiB", 256, at_most=True, ratio=False),
 )
 Note = Callable[[str, float], None]
@@ -193,7 +193,8 @@ def keys(one: Broker, options: argparse.Namespace, number: int, note: Note) -> N
         seconds[millions] = took.seconds
         note(f"keys {millions}: s", took.seconds)
         note(f"keys {millions}: MiB", took.memory_mib)
-    note("keys: ratio", seconds.get(10, 0) / seconds[1])
+    if 10 in seconds:
+        note("keys: ratio", seconds[10] / seconds[1])
 
 
 ROWS = {"speed": speed, "latency": latency, "keys": keys}

@@ -22,6 +22,7 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from bench.brokers import BROKERS, Broker, broker
 from bench.process import cpu_s
+from bench.table import verdict
 from support.live_server import Client
 from support.logs import unstamped
 from support.waiting import wait_until
@@ -106,7 +107,7 @@ def main() -> None:
     print("| Broker CPU per record: µs | Apache Kafka | logctl | Ratio | Goal |\n| --- | --- | --- | --- | --- |")
     for case in CASES:
         apache, ours = (median(used[case, name][WARM_UP_ROUNDS:]) for name in BROKERS)
-        goal = f"at most {GOAL:g}x{', **missed**' * (ours > GOAL * apache)}" if case.policy == "compact" else ""
+        goal = verdict("ratio", ours / apache, GOAL) if case.policy == "compact" else ""
         print(f"| {case.title} | {apache:.2f} | {ours:.2f} | {ours / apache:.2f}x | {goal} |")
 
 

@@ -38,8 +38,10 @@ from typing import NamedTuple
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from bench.load import quantile  # noqa: E402
 from bench.many_partitions import ManyPartitions  # noqa: E402
 from bench.slow_line import SlowLine  # noqa: E402
+from bench.table import verdict  # noqa: E402
 from support.node import running_node  # noqa: E402
 from tabulate import tabulate  # noqa: E402
 
@@ -48,6 +50,12 @@ from logctl.admin.contexts.target import ClusterTarget  # noqa: E402
 from logctl.client.deadline import Deadline  # noqa: E402
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest  # noqa: E402
 
+TOPIC_GOALS = {300: {"first text ms": 300, "first row ms": 450}, 3000: {"first text ms": 300, "first row ms": 600}}
+KASKADE_RATIO_GOALS = {
+    300: {"first text ms": 0.48, "first row ms": 0.44},
+    3000: {"first text ms": 0.48, "first row ms": 0.21, "key p95 ms": 0.17, "MiB": 0.48},
+}
+"""Upper limits by the number of topics."""
 KEYS = 30
 """As many rows as fit into the window."""
 REST_S = 10.0
@@ -224,6 +232,20 @@ def print_partitions(partitions: int, rounds: int) -> None:
     ]
     titles = ["partitions", KEYS_TITLE, "form ms", "CPU, a tenth changes", "CPU, unchanged", "CPU, idle", "B/s", "MiB"]
     print(tabulate([row], titles, tablefmt="github"), end="\n\n")
+    if partitions == 10_000:
+        print_partition_goals(runs, shares)
+
+
+def print_partition_goals(runs: Sequence[MeasuredPartitions], cpu_shares: Sequence[float]) -> None:
+    keys_ms = sorted(key for run in runs for key in run.keys_ms)
+    changing, unchanged, idle = cpu_shares
+    print(verdict("key to paint: p95 ms", quantile(keys_ms, 0.95), 25))
+    print(verdict("key to paint: maximum ms", keys_ms[-1], 60))
+    print(verdict("CPU, a tenth changes: cores", changing, 0.10))
+    print(verdict("CPU, unchanged: cores", unchanged, 0.10))
+    print(verdict("CPU, idle: cores", idle, 0.01))
+    print(verdict("memory: MiB", statistics.median(run.resident_mib for run in runs), 90))
+    print(verdict("to the terminal: KiB/s", statistics.median(run.bytes_per_s for run in runs) / 1024, 4), end="\n\n")
 
 
 def print_slow_line(round_trip_ms: int, rounds: int) -> None:
@@ -248,7 +270,7 @@ def create_topics(bootstrap: str, names: Sequence[str]) -> None:
 
 def keys_text(keys_ms: Iterable[float]) -> str:
     keys = sorted(keys_ms)
-    return f"{statistics.median(keys):.0f} / {keys[int(len(keys) * 0.95)]:.0f} / {keys[-1]:.0f}"
+    return f"{statistics.median(keys):.0f} / {quantile(keys, 0.95):.0f} / {keys[-1]:.0f}"
 
 
 def row(program: str, topics: int, runs: Sequence[Measured]) -> list[object]:
@@ -267,8 +289,27 @@ def row(program: str, topics: int, runs: Sequence[Measured]) -> list[object]:
     ]
 
 
+def figures(runs: Sequence[Measured]) -> dict[str, float]:
+    return {
+        "first text ms": statistics.median(run.first_text_ms for run in runs),
+        "first row ms": statistics.median(run.first_row_ms for run in runs),
+        "key p95 ms": quantile(sorted(key for run in runs for key in run.keys_ms), 0.95),
+        "MiB": statistics.median(run.resident_mib for run in runs),
+    }
+
+
+def topic_verdicts(count: int, runs: dict[str, list[Measured]]) -> Iterable[str]:
+    ours = figures(runs["logctl dash"])
+    for name, limit in TOPIC_GOALS.get(count, {}).items():
+        yield verdict(f"{count} topics: {name}", ours[name], limit)
+    if "kaskade" in runs:
+        kaskade = figures(runs["kaskade"])
+        for name, limit in KASKADE_RATIO_GOALS.get(count, {}).items():
+            yield verdict(f"{count} topics: {name}, ratio to kaskade", ours[name] / kaskade[name], limit)
+
+
 def print_topics(counts: Sequence[int], rounds: int, kaskade: str | None) -> None:
-    table = []
+    table, verdicts = [], []
     for count in counts:
         names = [f"a-topic-{number:05}" for number in range(count)]
         with tempfile.TemporaryDirectory() as folder, running_node(Path(folder) / "node") as node:
@@ -281,7 +322,8 @@ def print_topics(counts: Sequence[int], rounds: int, kaskade: str | None) -> Non
                 for name, command in programs.items():
                     runs[name].append(measure(command, names))
             table += [row(name, count, measured) for name, measured in runs.items()]
-    print(tabulate(table, TITLES, tablefmt="github"), end="\n\n")
+            verdicts += topic_verdicts(count, runs)
+    print(tabulate(table, TITLES, tablefmt="github"), "", *verdicts, sep="\n", end="\n\n")
 
 
 def main() -> None:

@@ -112,7 +112,7 @@ def render(samples: Samples) -> str:
     lines = ["| seconds | median | least | most | goal | |", "| --- | --- | --- | --- | --- | --- |"]
     for name, values in samples.items():
         middle = statistics.median(values)
-        goal = f"at most {GOAL_S} | {'yes' if middle <= GOAL_S else '**no**'}" if is_goal(name) else " | "
+        goal = f"at most {GOAL_S} | {'met' if middle <= GOAL_S else '**missed**'}" if is_goal(name) else " | "
         lines.append(f"| {name} | {middle:.3f} | {min(values):.3f} | {max(values):.3f} | {goal} |")
     return "\n".join(lines)
 

@@ -33,11 +33,12 @@ from typing import Final, NamedTuple
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from bench.table import verdict  # noqa: E402
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition  # noqa: E402
 from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
 
-from logctl import local  # noqa: E402
 from logctl.engine.apache import VERSION  # noqa: E402
+from logctl.local import local_nodes  # noqa: E402
 
 TOPIC: Final = "orders"
 PACE_S: Final = 0.005
@@ -67,8 +68,8 @@ class Trio:
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
 
-    def _running(self) -> list[local.LocalNode]:
-        return [one for one in local.nodes_in(self._folder) if one.is_running]
+    def _running(self) -> list[local_nodes.LocalNode]:
+        return [one for one in local_nodes.nodes_in(self._folder) if one.is_running]
 
     def _process(self, node_id: int) -> int:
         return next(one.pid for one in self._running() if one.node_id == node_id and one.pid)
@@ -246,6 +247,15 @@ def render(found: dict[str, dict]) -> str:  # type: ignore[type-arg]
     return "\n".join(lines)
 
 
+def print_goals(gaps: dict[str, list[Gap]]) -> None:
+    kills, stops = ([gap.seconds for gap in gaps[name]] for name in ("kill", "stop"))
+    if kills:
+        print(verdict("leader killed: p50 s", statistics.median(kills), 1.5))
+        print(verdict("leader killed: p99 s", percentile(kills, 0.99), 3))
+    if stops:
+        print(verdict("leader stopped in order: p99 s", percentile(stops, 0.99), 0.25))
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--kills", type=int, default=30, help="of our leaders (30)")
@@ -262,6 +272,7 @@ def main() -> int:
             found[f"Apache Kafka {VERSION}"] = measure("apache", given.peer_kills, given.peer_stops, folder)
         found["logctl"] = measure("logctl", given.kills, given.stops, Path(scratch) / "logctl")
     print(render(found))
+    print_goals(found["logctl"]["gaps"])
     if given.json:
         given.json.write_text(json.dumps(found, indent=2) + "\n")
     return 0

@@ -47,7 +47,7 @@ from bench import process  # noqa: E402
 from bench.table import Goal, Samples, render  # noqa: E402
 from bench.wire import Conversation  # noqa: E402
 
-from logctl import local  # noqa: E402
+from logctl.local import local_nodes  # noqa: E402
 from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest  # noqa: E402
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState  # noqa: E402
 from logctl.wire.messages.elect_leaders import ElectLeadersRequest  # noqa: E402
@@ -173,8 +173,8 @@ class Trio:
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
 
-    def running(self) -> list[local.LocalNode]:
-        return [one for one in local.nodes_in(self._folder) if one.is_running]
+    def running(self) -> list[local_nodes.LocalNode]:
+        return [one for one in local_nodes.nodes_in(self._folder) if one.is_running]
 
     def pids(self) -> dict[int, int]:
         return {one.node_id: one.pid for one in self.running() if one.pid is not None}
@@ -205,7 +205,7 @@ class Trio:
         return sum(name.startswith(f"{MANY}-") and not name.endswith("-delete") for name in found)
 
     def _data_folders(self) -> set[str]:
-        return {folder for one in local.nodes_in(self._folder) for folder in one.log_dirs or [one.log_dir]}
+        return {folder for one in local_nodes.nodes_in(self._folder) for folder in one.log_dirs or [one.log_dir]}
 
     def fenced_without_cause(self) -> int:
         """How often a diary says that a broker has sent no heartbeat, beyond those that were killed."""

@@ -20,6 +20,8 @@ from statistics import fmean, median
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1]), str(HERE.parent)]
 
+from bench.table import verdict  # noqa: E402
+
 from logctl.admin.balance.layout import BalanceGoal, PlacedPartition, added  # noqa: E402
 from logctl.admin.balance.planner import balance  # noqa: E402
 from logctl.admin.balance.waves import ReplicaMove, stages, waves  # noqa: E402
@@ -70,7 +72,8 @@ def quality():
             gb, imbalance = judged(
                 partitions, [found.moved.get(one.place, one.replicas) for one in partitions], brokers
             )
-            copied = f"{their_gb:,.0f} | {gb:,.1f} | {gb / their_gb:.2f}x | {found.least_bytes / 1e9:,.1f}"
+            ratio = verdict("ratio", gb / their_gb, 0.25)
+            copied = f"{their_gb:,.0f} | {gb:,.1f} | {ratio} | {found.least_bytes / 1e9:,.1f}"
             print(f"| {title(*case)} | {copied} | {their_imbalance:.1%}, {imbalance:.1%} |")
 
 
@@ -85,11 +88,15 @@ def timed(case):
         waves(stage, 20, None)
     took_s, peak_mib = time.perf_counter() - began, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
     assert reached
-    return f"| {title(*case)} | {took_s:.1f} | {peak_mib:.0f} | {copied / least:.3f} |"
+    if len(partitions) <= 100_000:
+        goals = f"{verdict('s', took_s, 5)}; {verdict('MiB', peak_mib, 512)}"
+    else:
+        goals = verdict("s", took_s, 60)
+    return f"| {title(*case)} | {took_s:.1f} | {peak_mib:.0f} | {copied / least:.3f} | {goals} |"
 
 
 def speed():
-    print("| Snapshot | s | MiB | Bytes copied / lower bound |")
+    print("| Snapshot | s | MiB | Bytes copied / lower bound | Goals |")
     with ProcessPoolExecutor(1, max_tasks_per_child=1) as processes:
         for line in processes.map(timed, SPEED):
             print(line)

@@ -41,7 +41,7 @@ from bench.table import Goal, Samples, render  # noqa: E402
 from kafka.admin import KafkaAdminClient, NewTopic  # noqa: E402
 from support.ports import free_ports_in_a_row  # noqa: E402
 
-from logctl import local  # noqa: E402
+from logctl.local import local_nodes  # noqa: E402
 
 NODES = 3
 SETTINGS = {"log.segment.delete.delay.ms": "1000", "min.insync.replicas": "2"}
@@ -148,7 +148,7 @@ def started(name: str, folder: Path) -> Iterator[Cluster]:
     environment = {**os.environ, "KAFKA_JVM_PERFORMANCE_OPTS": " ".join(JVM)}
     try:
         ask([*command, *CLUSTERS[name]], environment)
-        pids = [node.pid for node in local.nodes_in(folder) if node.pid is not None]
+        pids = [node.pid for node in local_nodes.nodes_in(folder) if node.pid is not None]
         assert len(pids) == NODES, pids
         yield Cluster(",".join(f"127.0.0.1:{first + number}" for number in range(NODES)), pids)
     finally:

@@ -1,8 +1,9 @@
 """What TLS, ACLs, quotas and failed logins cost, beside Apache Kafka.
 
-    .venv/bin/python tests/bench/security.py [--rounds 3] [--seconds 4] [--rows tls,neighbours,java]
+    .venv/bin/python tests/bench/security.py [--rounds 3] [--seconds 4] [--rows tls,quota,neighbours,java]
 
 - tls: produce records of 1 KiB over TLS.
+- quota: broker CPU of producing with a quota, against the runs without one before and after it.
 - neighbours: p99 of 1000 records/s alone, beside a producer that a quota holds back, and beside 500 failed logins/s.
 - java: the rate that Java's producer reports under a quota, over ten quota windows.
 
@@ -51,10 +52,12 @@ GOALS = (
     Goal("produce 1 KiB over TLS: MB/s", "tls: MB/s", 1.0, at_most=False),
     Goal("the same: broker CPU s/GB", "tls: CPU s/GB", 0, at_most=True),
     Goal("counting one read from a socket against a quota: µs", "bookkeeping", 0, at_most=True),
+    Goal("produce CPU with a quota / without", "quota: CPU ratio", 1.02, at_most=True, ratio=False),
     Goal("1000 records/s: p99 ms", "alone", 0, at_most=True),
     Goal("beside a throttled producer / alone", "greedy", 1.5, at_most=True, ratio=False),
     Goal("beside 500 failed logins a second / alone", "logins", 2, at_most=True, ratio=False),
     Goal("rate of Java's producer / its quota", "java", 1.1, at_most=True, ratio=False),
+    Goal("rate of Java's producer / its quota", "java", 0.9, at_most=False, ratio=False),
     Goal("first decision among 10,000 ACLs: µs", "acl: first", 3, at_most=True, ratio=False),
     Goal("repeated decision: µs", "acl: repeated", 3, at_most=True, ratio=False),
 )
@@ -133,6 +136,16 @@ def tls(one, topic, seconds, note):
     note("tls: CPU s/GB", cpu)
 
 
+def quota_overhead(one, topic, seconds, note):
+    """With a quota that is never reached. The spread between runs is larger than the goal: use many rounds."""
+    produced(one, topic, seconds)  # the first load on a topic costs more
+    _, cpu_before = produced(one, topic, seconds)
+    with quota(one, "rdkafka", 1 << 40):
+        _, cpu_with = produced(one, topic, seconds)
+    _, cpu_after = produced(one, topic, seconds)
+    note("quota: CPU ratio", 2 * cpu_with / (cpu_before + cpu_after))
+
+
 def bookkeeping(note):
     """Timed alone: the CPU of a broker differs by more between two runs than a quota adds."""
     table, peer = QuotaTable("producer_byte_rate", QuotaUsage, 11, 1000), SimpleNamespace(principal="User:ann")
@@ -203,7 +216,7 @@ def decisions(note):
         note(f"acl: {which}", (time.process_time() - began) / len(asked) * 1e6)
 
 
-ROWS = {"tls": tls, "neighbours": neighbours, "java": java}
+ROWS = {"tls": tls, "quota": quota_overhead, "neighbours": neighbours, "java": java}
 
 if __name__ == "__main__":
     main()

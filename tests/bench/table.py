@@ -56,19 +56,28 @@ def _line(goal: Goal, samples: Samples) -> str:
     of = samples.get(goal.quantity)
     if not of:
         return ""
-    cells = [_spread(of[broker]) if broker in of else "" for broker in ("apache", "logctl")]
+    cells = [spread(of[broker]) if broker in of else "" for broker in ("apache", "logctl")]
     theirs, ours = (statistics.median(of[broker]) if broker in of else None for broker in ("apache", "logctl"))
     ratio = ours / theirs if ours is not None and theirs else None
     value = ratio if goal.ratio else ours
     wanted = f"{'at most' if goal.at_most else 'at least'} {goal.limit:g}{'x' if goal.ratio else ''}"
-    verdict = ["", ""]
+    result = ["", ""]
     if goal.limit and value is not None:
         met = value <= goal.limit if goal.at_most else value >= goal.limit
-        verdict = [wanted, "yes" if met else "**no**"]
-    return f"| {goal.load} | {' | '.join(cells)} | {'' if ratio is None else f'{ratio:.2f}x'} | {' | '.join(verdict)} |"
+        result = [wanted, _outcome(met)]
+    return f"| {goal.load} | {' | '.join(cells)} | {'' if ratio is None else f'{ratio:.2f}x'} | {' | '.join(result)} |"
 
 
-def _spread(values: list[float]) -> str:
+def verdict(title: str, value: float, limit: float) -> str:
+    """A measured value beside its upper limit, for benchmarks that print their own tables."""
+    return f"{title} {_short(value)}, goal at most {limit:g}: {_outcome(value <= limit)}"
+
+
+def _outcome(met: bool) -> str:
+    return "met" if met else "**missed**"
+
+
+def spread(values: list[float]) -> str:
     middle = _short(statistics.median(values))
     return middle if len(values) == 1 else f"{middle} ({_short(min(values))}-{_short(max(values))})"
 

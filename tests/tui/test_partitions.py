@@ -2,23 +2,10 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.node import running_node
-
-from logctl.admin.changes.snapshot import Partition, Topic
-from logctl.admin.topics.partition_listing import items_of
-from logctl.admin.topics.topics import FoundTopics
-from logctl.tui.data.collect import Reading, ReadItems
-from logctl.tui.data.store import ReadingStore
-from logctl.tui.screens.partitions import Partitions
-from logctl.tui.widgets.columns import in_order
-
-MANY = 10_000
-ROOM_MS = 20
 
 
 @pytest.fixture(scope="module")
@@ -74,26 +61,3 @@ def test_compacted_topics_are_listed_with_their_cleaning_settings(node):
         assert "orders" not in dash.wait_for("0.5")
         dash.press("e")
         dash.wait_for("min.cleanable.dirty.ratio=0.5")
-
-
-def test_ten_thousand_partitions_are_ordered_within_the_time_of_a_refresh():
-    topics = [_topic(f"topic-{number:04}") for number in range(MANY // 10)]
-    found = FoundTopics(topics, {}, live=frozenset((1, 2, 3)))
-    items = [{**item, "internal": False} for item in items_of(found)]
-    store = ReadingStore()
-    view = Partitions(store)
-    store.put(Reading("partitions", ReadItems(items), time.time()))
-    for column in view.columns():
-        took_ms = min(_took_ms(view, column) for _ in range(3))
-        assert took_ms <= ROOM_MS, column.title
-
-
-def _took_ms(view, column):
-    began_s = time.thread_time()
-    shown = [item for item in view.items() if not view.internal(item)]
-    in_order(shown, column.value, descending=True)
-    return (time.thread_time() - began_s) * 1000
-
-
-def _topic(name):
-    return Topic(name, bytes(16), False, tuple(Partition(one, 1, 0, (1, 2, 3), (1, 2), ()) for one in range(10)))
