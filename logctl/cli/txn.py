@@ -31,7 +31,7 @@ from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.client.positions import Place
+    from logctl.client.positions import TopicPartition
 
 Topics = Annotated[
     list[str] | None, typer.Argument(metavar="[TOPIC]...", help="Names or shell patterns; all by default.")
@@ -213,7 +213,7 @@ def _places(
     named: str | None,
     partitions: Sequence[int] | None,
     broker: int | None,
-) -> tuple[list[Place], dict[str, LogctlError]]:
+) -> tuple[list[TopicPartition], dict[str, LogctlError]]:
     """The partitions meant, and the topics that cannot be looked at. With a broker: those it has a replica of."""
     from logctl.admin.topics.topics import TopicSelection, list_topics
 

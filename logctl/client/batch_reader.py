@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from logctl.client.consumer import ConsumeOptions, Consumer, Notice
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire.checksum import crc32c
@@ -21,14 +21,14 @@ from logctl.wire.records import CRC_START, HEADER_BYTES, MAGIC, iter_batches, re
 class Batches(NamedTuple):
     """Batches of one partition in the order in which they lie there, unchecked."""
 
-    place: Place
+    place: TopicPartition
     batches: list[memoryview]
 
 
 class PositionMoved(NamedTuple):
     """What was to be read next is gone: reading goes on at `offset`."""
 
-    place: Place
+    place: TopicPartition
     offset: int
     sentence: str
 
@@ -36,7 +36,7 @@ class PositionMoved(NamedTuple):
 class PartitionUnreadable(NamedTuple):
     """The partition cannot be read on from `offset`."""
 
-    place: Place
+    place: TopicPartition
     offset: int
     error: LogctlError
 
@@ -45,15 +45,15 @@ Event = Batches | PositionMoved | PartitionUnreadable | Notice
 
 
 class BatchReader(Consumer):
-    """Reads partitions batch by batch, from and to the places that the options name; filters do not apply."""
+    """Reads partitions batch by batch, from and to the positions that the options name; filters do not apply."""
 
     def __init__(self, cluster: Cluster, topics: Sequence[str], options: ConsumeOptions) -> None:
         super().__init__(cluster, topics, options)
         self._events_aside: list[Event] = []
 
-    def starts(self) -> dict[Place, tuple[int, int | None]]:
+    def starts(self) -> dict[TopicPartition, tuple[int, int | None]]:
         """Where reading is, and where it stops, by partition."""
-        return {place: (cursor.offset, cursor.stop) for place, cursor in self._cursors.items()}
+        return {partition: (cursor.offset, cursor.stop) for partition, cursor in self._cursors.items()}
 
     def batches(self) -> Iterator[Event]:
         """Everything from start to stop. Raises Unreachable or OperationFailed when errors last longer than the
@@ -68,14 +68,14 @@ class BatchReader(Consumer):
         try:
             return super()._absorb_one(cursor, answer)
         except LogctlError as error:
-            self._events_aside.append(PartitionUnreadable(cursor.place, cursor.offset, error))
+            self._events_aside.append(PartitionUnreadable(cursor.partition, cursor.offset, error))
             cursor.stop = cursor.offset
             return []
 
     def _find_again(self, cursor: Any) -> None:
         super()._find_again(cursor)
         sentence = self._notices.pop().sentence if self._notices else ""
-        self._events_aside.append(PositionMoved(cursor.place, cursor.offset, sentence))
+        self._events_aside.append(PositionMoved(cursor.partition, cursor.offset, sentence))
 
     def _walk(self, cursor: Any, answer: Any) -> list[memoryview]:
         """All batches of an answer, for `_unpack`; the cursor ends up behind them."""
@@ -93,7 +93,7 @@ class BatchReader(Consumer):
         return kept
 
     def _unpack(self, portion: Any) -> Iterator[Any]:
-        yield Batches(portion.cursor.place, portion.batches)
+        yield Batches(portion.cursor.partition, portion.batches)
 
 
 def _behind(batch: memoryview, stop: int | None) -> int:

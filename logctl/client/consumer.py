@@ -29,7 +29,7 @@ from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Call
 from logctl.client.names import check_name, unknown_topics
-from logctl.client.positions import BEGINNING, END, Place, Position, PositionKind, Range, ranges, resolve
+from logctl.client.positions import BEGINNING, END, Position, PositionKind, Range, TopicPartition, ranges, resolve
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, leaderless, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable, UsageError
 from logctl.wire import errors
@@ -91,10 +91,10 @@ class UnreadableBatch(OperationFailed):
 
 
 class _Cursor:
-    __slots__ = ("offset", "place", "stop")
+    __slots__ = ("offset", "partition", "stop")
 
-    def __init__(self, place: Place, offset: int, stop: int | None) -> None:
-        self.place = place
+    def __init__(self, partition: TopicPartition, offset: int, stop: int | None) -> None:
+        self.partition = partition
         self.offset = offset
         self.stop = stop
 
@@ -108,7 +108,7 @@ class _Flight(NamedTuple):
 
     call: Call
     deadline: Deadline
-    asked: dict[Place, _Cursor]
+    asked: dict[TopicPartition, _Cursor]
 
 
 class _Portion(NamedTuple):
@@ -128,7 +128,7 @@ class Consumer:
             check_name(topic)
         self.scanned = 0
         """How many records were read, wanted or not."""
-        self.done: dict[Place, int] = {}
+        self.done: dict[TopicPartition, int] = {}
         """Where to go on in each partition, behind everything that was delivered and that the caller came back from."""
         self.on_turn: Callable[[], None] = lambda: None
         """Called at least once a second while reading; may `take` partitions and `drop` them."""
@@ -137,16 +137,16 @@ class Consumer:
         self.is_member = False
         """A group assigns the partitions, new ones too."""
         self._topic_ids: dict[str, bytes] = {}
-        self._first_places: set[Place] = set()
+        self._first_partitions: set[TopicPartition] = set()
         self._metadata_age = Deadline(METADATA_MAX_AGE_S)
         self._cluster = cluster
         self.topics = tuple(dict.fromkeys(topics))
         self._options = options
-        self._cursors: dict[Place, _Cursor] = {}
+        self._cursors: dict[TopicPartition, _Cursor] = {}
         self._flying: dict[int, _Flight] = {}
         self._notices: list[Notice] = []
         self._stale = False
-        self._leaderless: set[Place] = set()
+        self._leaderless: set[TopicPartition] = set()
         self._withheld = 0
         self._backoff = Backoff()
         self._trouble: tuple[Deadline, LogctlError] | None = None
@@ -156,36 +156,42 @@ class Consumer:
     def open(self, deadline: Deadline) -> None:
         """Find the partitions and the offsets to begin and stop at.
 
-        Raises OperationFailed for an unknown topic or a place where no partition has records, and UsageError for a
+        Raises OperationFailed for an unknown topic or a position where no partition has records, and UsageError for a
         partition that a topic does not have.
         """
-        self.take(self.places(deadline), {}, deadline)
+        self.take(self.partitions(deadline), {}, deadline)
 
     def take(
         self,
-        places: Sequence[Place],
-        offsets: Mapping[Place, int],
+        partitions: Sequence[TopicPartition],
+        offsets: Mapping[TopicPartition, int],
         deadline: Deadline,
-        until: Mapping[Place, int] | None = None,
+        until: Mapping[TopicPartition, int] | None = None,
     ) -> None:
         """Read these partitions too, from the `offsets` given up to those of `until`, and otherwise from where to where
         the options say."""
         options = self._options
-        held = ranges(self._cluster, places, options.committed, deadline)
+        held = ranges(self._cluster, partitions, options.committed, deadline)
         starts = self._resolve(options.start, held, deadline)
-        if self._first_places:
-            starts |= {place: found.first for place, found in held.items() if place not in self._first_places}
-        stops: dict[Place, int] = {}
+        if self._first_partitions:
+            starts |= {
+                partition: found.first for partition, found in held.items() if partition not in self._first_partitions
+            }
+        stops: dict[TopicPartition, int] = {}
         if options.stop is not None:
             stops = {**self._resolve(options.stop, held, deadline), **(until or {})}
-        if options.start.kind is PositionKind.OFFSET and all(starts[place] > held[place].end for place in held):
+        if options.start.kind is PositionKind.OFFSET and all(
+            starts[partition] > held[partition].end for partition in held
+        ):
             raise _beyond(options.start.value, held)
-        for place, found in held.items():
-            stop = min(stops[place], found.end) if place in stops else None
-            start = offsets.get(place, starts[place])
-            self._cursors[place] = _Cursor(place, self._within(place, start, found), stop)
+        for partition, found in held.items():
+            stop = min(stops[partition], found.end) if partition in stops else None
+            start = offsets.get(partition, starts[partition])
+            self._cursors[partition] = _Cursor(partition, self._within(partition, start, found), stop)
 
-    def _resolve(self, position: Position, held: Mapping[Place, Range], deadline: Deadline) -> dict[Place, int]:
+    def _resolve(
+        self, position: Position, held: Mapping[TopicPartition, Range], deadline: Deadline
+    ) -> dict[TopicPartition, int]:
         if position.kind is not PositionKind.BEFORE_END:
             return resolve(self._cluster, position, held, self._options.committed, deadline)
         from logctl.client.last_records import last_records_start
@@ -194,30 +200,30 @@ class Consumer:
         deadline.renew()
         return starts
 
-    def drop(self, places: Iterable[Place]) -> None:
+    def drop(self, partitions: Iterable[TopicPartition]) -> None:
         """Read these partitions no longer; what is on its way from them is not delivered."""
-        for place in places:
-            self._cursors.pop(place, None)
-            self.done.pop(place, None)
+        for partition in partitions:
+            self._cursors.pop(partition, None)
+            self.done.pop(partition, None)
 
     @property
     def ahead(self) -> int:
-        """How many offsets lie before the places to stop at; what follows without end counts as none."""
+        """How many offsets lie before the positions to stop at; what follows without end counts as none."""
         return sum(max(0, cursor.stop - cursor.offset) for cursor in self._cursors.values() if cursor.stop is not None)
 
-    def places(self, deadline: Deadline) -> list[Place]:
+    def partitions(self, deadline: Deadline) -> list[TopicPartition]:
         """The partitions of the topics, those that the options name. Raises as `open`."""
         found = self._cluster.refresh(deadline, self.topics).topics
         missing = [entry.name for entry in found if entry.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION]
         if missing:
             raise unknown_topics(missing, [entry.name for entry in self._cluster.refresh(deadline, None).topics])
-        places = []
+        partitions = []
         for entry in found:
             if entry.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
                 raise refusal(f"topic {entry.name}", entry.error_code)
-            places += self._chosen(entry.name, len(entry.partitions))
-        self._first_places = set(places)
-        return places
+            partitions += self._chosen(entry.name, len(entry.partitions))
+        self._first_partitions = set(partitions)
+        return partitions
 
     def _find_new_partitions(self) -> bool:
         """Follow the partitions and matching topics that were added; returns whether there are any to read."""
@@ -241,17 +247,17 @@ class Consumer:
                     self._cursors.setdefault((entry.name, number), _Cursor((entry.name, number), 0, None))
         return len(self._cursors) > before
 
-    def _chosen(self, topic: str, count: int) -> list[Place]:
+    def _chosen(self, topic: str, count: int) -> list[TopicPartition]:
         numbers = self._options.partitions
         for number in numbers or ():
             if not 0 <= number < count:
                 raise UsageError(f"topic {topic} has partitions 0 to {count - 1}; {number} is not one of them")
         return [(topic, number) for number in (range(count) if numbers is None else numbers)]
 
-    def _within(self, place: Place, offset: int, held: Range) -> int:
+    def _within(self, partition: TopicPartition, offset: int, held: Range) -> int:
         if offset < held.first:
             if self._options.start.kind is PositionKind.OFFSET:
-                self._notices.append(_gone(place, offset, held.first))
+                self._notices.append(_gone(partition, offset, held.first))
             return held.first
         return min(offset, held.end)
 
@@ -331,21 +337,25 @@ class Consumer:
             if now is None or self._topic_ids.setdefault(topic, now) == now:
                 continue
             self._topic_ids[topic] = now
-            places = [place for place, cursor in self._cursors.items() if place[0] == topic and not cursor.finished]
-            if self.is_member or not places:
+            partitions = [
+                partition
+                for partition, cursor in self._cursors.items()
+                if partition[0] == topic and not cursor.finished
+            ]
+            if self.is_member or not partitions:
                 continue
             if self._options.stop is not None:
                 raise OperationFailed(
                     f"topic {topic} was deleted and created again while it was read", "read the topic again"
                 )
             self.note(f"topic {topic} was deleted and created again: reading continues at its beginning")
-            self.drop(places)
+            self.drop(partitions)
             self.waits_for_partitions = True
             self._find_new_partitions()
 
     def _dispatch(self) -> None:
         self._restart_recreated_topics()
-        open_still = [place for place, cursor in self._cursors.items() if not cursor.finished]
+        open_still = [partition for partition, cursor in self._cursors.items() if not cursor.finished]
         grouped = self._cluster.by_leader(open_still)
         without = set(grouped.pop(-1, ()))
         if without:
@@ -353,19 +363,19 @@ class Consumer:
         if new := without - self._leaderless:
             self._notices.append(Notice(f"{leaderless(new).message}: reading continues when a leader is elected"))
         self._leaderless = without
-        for node, places in grouped.items():
+        for node, partitions in grouped.items():
             if node not in self._flying:
                 address = self._cluster.address(node)
-                call = self._cluster.client.submit(address, self._request(places))
-                asked = {place: self._cursors[place] for place in places}
+                call = self._cluster.client.submit(address, self._request(partitions))
+                asked = {partition: self._cursors[partition] for partition in partitions}
                 self._flying[node] = _Flight(call, Deadline(self._options.timeout_s), asked)
 
-    def _request(self, places: list[Place]) -> FetchRequest:
+    def _request(self, partitions: list[TopicPartition]) -> FetchRequest:
         wanted = self._options.at_most
         short = wanted is not None and wanted <= _SHORT_COUNT and self._options.keep is None
         most = _SHORT_PARTITION_BYTES if short else _PARTITION_BYTES
         topics: dict[str, list[FetchPartition]] = {}
-        for topic, number in places:
+        for topic, number in partitions:
             offset = self._cursors[topic, number].offset
             entry = FetchPartition(partition=number, fetch_offset=offset, partition_max_bytes=most)
             topics.setdefault(topic, []).append(entry)
@@ -400,7 +410,7 @@ class Consumer:
             name = topic.topic or names.get(topic.topic_id, "")
             for answer in topic.partitions:
                 cursor = asked.get((name, answer.partition_index))
-                if cursor is not None and cursor is self._cursors.get(cursor.place):
+                if cursor is not None and cursor is self._cursors.get(cursor.partition):
                     portions += self._absorb_one(cursor, answer)
                     portions += self._pass_gap(cursor, answer) if is_empty and not answer.error_code else ()
         self._note_withheld(node, throttled=response.throttle_time_ms > 0 and not portions)
@@ -423,7 +433,7 @@ class Consumer:
             self._find_again(cursor)
             return []
         if code:
-            refused = refusal(_where(cursor.place), code)
+            refused = refusal(_where(cursor.partition), code)
             if not errors.describe(code).retriable:
                 raise refused
             self._worsen(refused)
@@ -446,7 +456,7 @@ class Consumer:
 
     def _walk(self, cursor: _Cursor, answer: Any) -> list[memoryview]:
         """The batches of an answer that hold records for us; the cursor ends up behind them all. A broker sends as much
-        as fits, also behind the place to stop at."""
+        as fits, also behind the position to stop at."""
         kept = []
         try:
             for batch, header, is_read in batches_read(answer, _header):
@@ -454,17 +464,17 @@ class Consumer:
                     kept.append(batch)
                 cursor.offset = max(cursor.offset, header.last_offset + 1)
         except WireError as error:
-            raise _unreadable(cursor.place, cursor.offset, error) from error
+            raise _unreadable(cursor.partition, cursor.offset, error) from error
         return kept
 
     def _unpack(self, portion: _Portion) -> Iterator[Delivered]:
-        (topic, number), stop = portion.cursor.place, portion.cursor.stop
+        (topic, number), stop = portion.cursor.partition, portion.cursor.stop
         prepare, keep = self._options.prepare, self._options.keep
         for batch in portion.batches:
             try:
                 records = list(iter_records(batch))
             except WireError as error:
-                raise _unreadable(portion.cursor.place, read_header(batch).base_offset, error) from error
+                raise _unreadable(portion.cursor.partition, read_header(batch).base_offset, error) from error
             if records and (records[0].offset < portion.since or (stop is not None and records[-1].offset >= stop)):
                 end = (1 << 63) if stop is None else stop
                 records = [record for record in records if portion.since <= record.offset < end]
@@ -503,13 +513,13 @@ class Consumer:
     def _find_again(self, cursor: _Cursor) -> None:
         """The partition no longer holds what we were about to read: go on where it begins, or ends, and say so."""
         deadline = Deadline(self._options.timeout_s)
-        held = ranges(self._cluster, [cursor.place], self._options.committed, deadline)[cursor.place]
+        held = ranges(self._cluster, [cursor.partition], self._options.committed, deadline)[cursor.partition]
         if cursor.offset < held.first:
-            self._notices.append(_gone(cursor.place, cursor.offset, held.first))
+            self._notices.append(_gone(cursor.partition, cursor.offset, held.first))
             cursor.offset = held.first
         elif cursor.offset > held.end:
             self._notices.append(
-                Notice(f"{_where(cursor.place)} now ends at {held.end}, before {cursor.offset}: records were lost")
+                Notice(f"{_where(cursor.partition)} now ends at {held.end}, before {cursor.offset}: records were lost")
             )
             cursor.offset = held.end
             cursor.stop = None if cursor.stop is None else held.end
@@ -522,23 +532,23 @@ def _header(batch: memoryview) -> BatchHeader:
     return read_header(batch)
 
 
-def _where(place: Place) -> str:
-    return f"partition {place[1]} of {place[0]}"
+def _where(partition: TopicPartition) -> str:
+    return f"partition {partition[1]} of {partition[0]}"
 
 
-def _gone(place: Place, first: int, begins: int) -> Notice:
-    return Notice(f"{_where(place)} begins at {begins}: offsets {first} to {begins - 1} have been deleted")
+def _gone(partition: TopicPartition, first: int, begins: int) -> Notice:
+    return Notice(f"{_where(partition)} begins at {begins}: offsets {first} to {begins - 1} have been deleted")
 
 
-def _beyond(offset: int, held: dict[Place, Range]) -> OperationFailed:
-    ends = ", ".join(f"{_where(place)} at {found.end}" for place, found in list(held.items())[:5])
+def _beyond(offset: int, held: dict[TopicPartition, Range]) -> OperationFailed:
+    ends = ", ".join(f"{_where(partition)} at {found.end}" for partition, found in list(held.items())[:5])
     return OperationFailed(
         f"offset {offset} is beyond the end: {ends}", "use --from end with --follow to wait for new records"
     )
 
 
-def _unreadable(place: Place, offset: int, error: WireError) -> UnreadableBatch:
+def _unreadable(partition: TopicPartition, offset: int, error: WireError) -> UnreadableBatch:
     return UnreadableBatch(
-        f"{_where(place)}, offset {offset}: the batch cannot be read: {error}",
+        f"{_where(partition)}, offset {offset}: the batch cannot be read: {error}",
         "skip the batch with --from and a later offset",
     )

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered, UnreadableBatch
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place, Range
+from logctl.client.positions import Range, TopicPartition
 from logctl.client.routing import Cluster
 from logctl.wire.errors import WireError
 from logctl.wire.records import iter_records, read_header
@@ -22,24 +22,26 @@ _GROWTH: Final = 4
 
 
 def last_records_start(
-    cluster: Cluster, held: Mapping[Place, Range], count: int, options: ConsumeOptions
-) -> dict[Place, int]:
+    cluster: Cluster, held: Mapping[TopicPartition, Range], count: int, options: ConsumeOptions
+) -> dict[TopicPartition, int]:
     """The offset of the `count`th record before the end of each partition, or its first offset."""
-    starts = {place: end if end - first > count else first for place, (first, end) in held.items()}
+    starts = {partition: end if end - first > count else first for partition, (first, end) in held.items()}
     lacking, window = dict.fromkeys(held, count), count
     counting = ConsumeOptions(committed=options.committed, timeout_s=options.timeout_s, at_most=count)
-    while ends := {place: start for place, start in starts.items() if lacking[place] and start > held[place].first}:
-        starts |= {place: max(held[place].first, end - window) for place, end in ends.items()}
-        counter = _OffsetCounter(cluster, {place: lacking[place] for place in ends}, counting)
+    while ends := {
+        partition: start for partition, start in starts.items() if lacking[partition] and start > held[partition].first
+    }:
+        starts |= {partition: max(held[partition].first, end - window) for partition, end in ends.items()}
+        counter = _OffsetCounter(cluster, {partition: lacking[partition] for partition in ends}, counting)
         counter.take(list(ends), starts, Deadline(options.timeout_s), ends)
         try:
             deque(counter.read(), maxlen=0)
         except UnreadableBatch:
             break  # the batch lies behind `starts`, so the caller's reading reports it
-        for place, surplus in counter.surplus.items():
-            lacking[place] = max(0, -surplus)
+        for partition, surplus in counter.surplus.items():
+            lacking[partition] = max(0, -surplus)
             if surplus >= 0:
-                starts[place] = counter.offsets[place][0][surplus]
+                starts[partition] = counter.offsets[partition][0][surplus]
         window *= _GROWTH
     return starts
 
@@ -48,19 +50,19 @@ class _OffsetCounter(Consumer):
     """Delivers nothing. `offsets`: those of the last batches that hold the wanted number of records; `surplus`: how
     many more than wanted these are."""
 
-    def __init__(self, cluster: Cluster, wanted: Mapping[Place, int], options: ConsumeOptions) -> None:
+    def __init__(self, cluster: Cluster, wanted: Mapping[TopicPartition, int], options: ConsumeOptions) -> None:
         super().__init__(cluster, [topic for topic, _ in wanted], options)
-        self.surplus = {place: -count for place, count in wanted.items()}
-        self.offsets: dict[Place, deque[Sequence[int]]] = {place: deque() for place in wanted}
+        self.surplus = {partition: -count for partition, count in wanted.items()}
+        self.offsets: dict[TopicPartition, deque[Sequence[int]]] = {partition: deque() for partition in wanted}
 
     def _unpack(self, portion: Any) -> Iterator[Delivered]:
-        place = portion.cursor.place
-        kept = self.offsets[place]
+        partition = portion.cursor.partition
+        kept = self.offsets[partition]
         for batch in portion.batches:
             kept.append(_offsets(batch, portion.since, portion.cursor.stop))
-            self.surplus[place] += len(kept[-1])
-            while self.surplus[place] >= len(kept[0]):
-                self.surplus[place] -= len(kept.popleft())
+            self.surplus[partition] += len(kept[-1])
+            while self.surplus[partition] >= len(kept[0]):
+                self.surplus[partition] -= len(kept.popleft())
         return iter(())
 
 

@@ -1,6 +1,6 @@
-"""Where in a partition: the places that --from and --to name, and the offsets they turn out to be.
+"""Where in a partition: the positions that --from and --to name, and the offsets they turn out to be.
 
-A place is the beginning, the end, an offset, so many records before the end, or a moment in time. `resolve` asks each
+A position is the beginning, the end, an offset, N records before the end, or a moment in time. `resolve` asks each
 leader once (ListOffsets) and answers offsets; a partition it could not ask is an error, because a consumer that
 silently leaves one out is worse than none.
 """
@@ -19,7 +19,7 @@ from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 from logctl.wire import errors
 
-Place = tuple[str, int]
+TopicPartition = tuple[str, int]
 """(topic, partition)."""
 
 _ELECTION_S: Final = 10.0
@@ -46,6 +46,14 @@ BEGINNING: Final = Position(PositionKind.BEGINNING)
 END: Final = Position(PositionKind.END)
 
 _OFFSET_DIGITS: Final = 12
+
+
+def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
+    """The partition numbers of each topic."""
+    numbers: dict[str, list[int]] = {}
+    for topic, number in partitions:
+        numbers.setdefault(topic, []).append(number)
+    return numbers
 
 
 def parse_position(text: str) -> Position:
@@ -115,51 +123,55 @@ class Range(NamedTuple):
     end: int
 
 
-def ranges(cluster: Cluster, places: Iterable[Place], committed: bool, deadline: Deadline) -> dict[Place, Range]:
+def ranges(
+    cluster: Cluster, partitions: Iterable[TopicPartition], committed: bool, deadline: Deadline
+) -> dict[TopicPartition, Range]:
     """First and end offset of each partition; with `committed` the end is the last stable offset."""
-    wanted = list(places)
+    wanted = list(partitions)
     firsts = list_offsets(cluster, dict.fromkeys(wanted, _EARLIEST), committed, deadline)
     ends = list_offsets(cluster, dict.fromkeys(wanted, _LATEST), committed, deadline)
-    return {place: Range(firsts[place], ends[place]) for place in wanted}
+    return {partition: Range(firsts[partition], ends[partition]) for partition in wanted}
 
 
 def resolve(
-    cluster: Cluster, position: Position, held: Mapping[Place, Range], committed: bool, deadline: Deadline
-) -> dict[Place, int]:
+    cluster: Cluster, position: Position, held: Mapping[TopicPartition, Range], committed: bool, deadline: Deadline
+) -> dict[TopicPartition, int]:
     """The offset that `position` means in each partition of `held`. Offsets before the first or behind the end are
     returned unchanged; the caller handles them. BEFORE_END counts offsets here; a consumer counts records."""
     if position.kind is PositionKind.TIME:
         at = list_offsets(cluster, dict.fromkeys(held, position.value), committed, deadline)
-        return {place: at[place] if at[place] >= 0 else held[place].end for place in held}
+        return {partition: at[partition] if at[partition] >= 0 else held[partition].end for partition in held}
     choose: dict[PositionKind, Callable[[Range], int]] = {
         PositionKind.BEGINNING: lambda held: held.first,
         PositionKind.END: lambda held: held.end,
         PositionKind.OFFSET: lambda held: position.value,
         PositionKind.BEFORE_END: lambda held: max(held.first, held.end - position.value),
     }
-    return {place: choose[position.kind](found) for place, found in held.items()}
+    return {partition: choose[position.kind](found) for partition, found in held.items()}
 
 
 def list_offsets(
-    cluster: Cluster, timestamps: Mapping[Place, int], committed: bool, deadline: Deadline
-) -> dict[Place, int]:
+    cluster: Cluster, timestamps: Mapping[TopicPartition, int], committed: bool, deadline: Deadline
+) -> dict[TopicPartition, int]:
     """The offset of the first record at or after each timestamp (ms), or of ListOffsets' special values; -1 for none.
 
     Moved leaders are followed, and a partition without one is given a few seconds to get it. Raises OperationFailed for
     a partition without an answer.
     """
-    found: dict[Place, int] = {}
-    trouble: dict[Place, int] = {}
+    found: dict[TopicPartition, int] = {}
+    trouble: dict[TopicPartition, int] = {}
     patience, backoff = deadline.at_most(_ELECTION_S), Backoff()
     while True:
-        open_still = {place: when for place, when in timestamps.items() if place not in found}
+        open_still = {partition: when for partition, when in timestamps.items() if partition not in found}
         grouped = cluster.by_leader(open_still)
         without = grouped.pop(-1, [])
-        requests = {node: offsets_request(places, open_still, committed, deadline) for node, places in grouped.items()}
+        requests = {
+            node: offsets_request(partitions, open_still, committed, deadline) for node, partitions in grouped.items()
+        }
         gathered = cluster.scatter(requests, deadline.at_most(deadline.left_s / 2))
         for response in gathered.answers.values():
             _take(response, found, trouble)
-        missing = [place for place in timestamps if place not in found]
+        missing = [partition for partition in timestamps if partition not in found]
         if not missing:
             return found
         backoff.pause(patience if without else deadline)
@@ -172,13 +184,15 @@ def list_offsets(
         cluster.refresh(deadline, {topic for topic, _ in missing})
 
 
-def offsets_request(places: list[Place], timestamps: Mapping[Place, int], committed: bool, deadline: Deadline) -> Any:
+def offsets_request(
+    partitions: list[TopicPartition], timestamps: Mapping[TopicPartition, int], committed: bool, deadline: Deadline
+) -> Any:
     from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 
     topics: dict[str, list[Any]] = {}
-    for place in places:
-        topic, number = place
-        entry = ListOffsetsPartition(partition_index=number, timestamp=timestamps[place])
+    for partition in partitions:
+        topic, number = partition
+        entry = ListOffsetsPartition(partition_index=number, timestamp=timestamps[partition])
         topics.setdefault(topic, []).append(entry)
     return ListOffsetsRequest(
         replica_id=-1,
@@ -188,19 +202,19 @@ def offsets_request(places: list[Place], timestamps: Mapping[Place, int], commit
     )
 
 
-def _take(response: Any, found: dict[Place, int], trouble: dict[Place, int]) -> None:
+def _take(response: Any, found: dict[TopicPartition, int], trouble: dict[TopicPartition, int]) -> None:
     for topic in response.topics:
         for entry in topic.partitions:
-            place = topic.name, entry.partition_index
+            partition = topic.name, entry.partition_index
             if entry.error_code == errors.NONE:
-                found[place] = entry.offset
+                found[partition] = entry.offset
             elif errors.describe(entry.error_code).retriable:
-                trouble[place] = entry.error_code
+                trouble[partition] = entry.error_code
             else:
-                raise refusal(f"partition {place[1]} of {place[0]}", entry.error_code)
+                raise refusal(f"partition {partition[1]} of {partition[0]}", entry.error_code)
 
 
-def _unresolved(place: Place, trouble: Mapping[Place, int]) -> Exception:
-    if place in trouble:
-        return refusal(f"partition {place[1]} of {place[0]}", trouble[place])
-    return leaderless([place])
+def _unresolved(partition: TopicPartition, trouble: Mapping[TopicPartition, int]) -> Exception:
+    if partition in trouble:
+        return refusal(f"partition {partition[1]} of {partition[0]}", trouble[partition])
+    return leaderless([partition])

@@ -11,10 +11,10 @@ from logctl.admin.changes.snapshot import Snapshot
 from logctl.admin.groups.operations import CloneOffsets, DeleteGroups, DeleteOffsets, group_resource
 from logctl.admin.groups.reset import ResetGroups, ResetTarget, ResetTo, parse_iso_duration_ms, parse_scope
 from logctl.admin.groups.reset_files import read_positions, write_positions
-from logctl.client.positions import Place, Range
+from logctl.client.positions import Range, TopicPartition
 from logctl.errors import AccessDenied, OperationFailed, UsageError
 
-HELD: dict[Place, Range] = {("t", 0): Range(10, 100), ("t", 1): Range(0, 50), ("u", 0): Range(0, 7)}
+HELD: dict[TopicPartition, Range] = {("t", 0): Range(10, 100), ("t", 1): Range(0, 50), ("u", 0): Range(0, 7)}
 
 
 def group(state: str = "Empty", kind: str = "classic", members: tuple[str, ...] = (), **offsets: int) -> dict[str, Any]:
@@ -36,7 +36,9 @@ def moved(plan: Plan) -> dict[str, Any]:
     return {change.resource.name: (change.after or {}).get("offsets") for change in plan.changes}
 
 
-def reset(to: ResetTo, value: int = 0, places: tuple[Place, ...] | None = (("t", 0),), **more: Any) -> ResetGroups:
+def reset(
+    to: ResetTo, value: int = 0, places: tuple[TopicPartition, ...] | None = (("t", 0),), **more: Any
+) -> ResetGroups:
     return ResetGroups(("g",), ResetTarget(to, value), places, HELD, **more)
 
 

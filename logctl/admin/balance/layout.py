@@ -7,7 +7,7 @@ from math import inf
 from types import MappingProxyType
 from typing import Literal, NamedTuple
 
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 
 Measure = Literal["bytes", "replicas", "rate"]
 Replicas = tuple[int, ...]
@@ -17,7 +17,7 @@ class PlacedPartition(NamedTuple):
     """A partition with its replicas, the preferred leader first, and the size of one of them. `pinned`: they stay where
     they are. `factor`: how many it shall have; 0 for as many as now. `lagging`: those that are not in sync."""
 
-    place: Place
+    place: TopicPartition
     replicas: Replicas
     size_bytes: int
     pinned: bool = False

@@ -23,7 +23,7 @@ from logctl.admin.balance.placement import place_demanded
 from logctl.admin.balance.search import improve
 from logctl.admin.balance.shares import Shares, are_reached, shares_of
 from logctl.admin.balance.transfers import cheapest_first, even_out, fill_broker
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 
 _ROUNDS_MAX: Final = 20
 """Shares change only when partitions get into more racks; a third round is rare."""
@@ -33,7 +33,7 @@ class BalancedReplicas(NamedTuple):
     """`moved`: the replicas of each partition that changes. `least_bytes`: what any plan has to copy that comes as near
     to the goal. `reached`: every broker is within the tolerance."""
 
-    moved: dict[Place, Replicas]
+    moved: dict[TopicPartition, Replicas]
     copied_bytes: int
     least_bytes: int
     reached: bool

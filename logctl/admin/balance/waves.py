@@ -13,13 +13,13 @@ from math import inf
 from typing import NamedTuple
 
 from logctl.admin.balance.layout import Replicas, added
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 
 
 class ReplicaMove(NamedTuple):
     """A partition that moves. Its `leader` sends the copies; `bytes_per_s` is written to it meanwhile."""
 
-    place: Place
+    place: TopicPartition
     before: Replicas
     after: Replicas
     leader: int

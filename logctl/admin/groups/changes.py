@@ -16,21 +16,21 @@ from logctl.admin.groups.kinds import SHARE, Group
 from logctl.admin.groups.lag import positions_of
 from logctl.client.coordinators import Coordinators, GroupResult
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 
-Offsets = Mapping[Place, int | None]
-"""Place -> offset, None for no position."""
+Offsets = Mapping[TopicPartition, int | None]
+"""TopicPartition -> offset, None for no position."""
 
 
-def key(place: Place) -> str:
+def key(place: TopicPartition) -> str:
     """How a state names a partition: 'orders-0'."""
     return f"{place[0]}-{place[1]}"
 
 
-def place(name: str) -> Place:
+def place(name: str) -> TopicPartition:
     """The partition that a state names so."""
     topic, _, number = name.rpartition("-")
     return topic, int(number)
@@ -149,22 +149,15 @@ def worst_code(response: Any) -> int:
     return next((code for code in codes if code), errors.NONE)
 
 
-def _by_topic(places: Iterable[Place]) -> dict[str, list[int]]:
-    topics: dict[str, list[int]] = {}
-    for topic, number in places:
-        topics.setdefault(topic, []).append(number)
-    return topics
-
-
 def _commit(
-    coordinators: Coordinators, group: str, offsets: Mapping[Place, int], deadline: Deadline
+    coordinators: Coordinators, group: str, offsets: Mapping[TopicPartition, int], deadline: Deadline
 ) -> LogctlError | None:
     """Commit without being a member, which the coordinator allows while the group is empty."""
     return _ask(coordinators, group, commit_request(coordinators.cluster, group, offsets), deadline)
 
 
 def commit_request(
-    cluster: Cluster, group: str, offsets: Mapping[Place, int], member_id: str = "", epoch: int = -1
+    cluster: Cluster, group: str, offsets: Mapping[TopicPartition, int], member_id: str = "", epoch: int = -1
 ) -> Any:
     """The request that commits the next offsets to read, of a member or, without one, of a client outside the group."""
     from logctl.wire.messages.offset_commit import (
@@ -185,7 +178,7 @@ def commit_request(
                 for number in numbers
             ],
         )
-        for topic, numbers in _by_topic(offsets).items()
+        for topic, numbers in by_topic(offsets).items()
     ]
     return OffsetCommitRequest(
         group_id=group, generation_id_or_member_epoch=epoch, member_id=member_id, topics=topics
@@ -193,7 +186,7 @@ def commit_request(
 
 
 def _forget(
-    coordinators: Coordinators, group: str, places: Sequence[Place], deadline: Deadline
+    coordinators: Coordinators, group: str, places: Sequence[TopicPartition], deadline: Deadline
 ) -> LogctlError | None:
     from logctl.wire.messages.offset_delete import (
         OffsetDeleteRequest,
@@ -203,13 +196,13 @@ def _forget(
 
     topics = [
         OffsetDeleteRequestTopic(topic, [OffsetDeleteRequestPartition(number) for number in numbers])
-        for topic, numbers in _by_topic(places).items()
+        for topic, numbers in by_topic(places).items()
     ]
     return _ask(coordinators, group, OffsetDeleteRequest(group_id=group, topics=topics), deadline)
 
 
 def _alter_share(
-    coordinators: Coordinators, group: str, offsets: Mapping[Place, int], deadline: Deadline
+    coordinators: Coordinators, group: str, offsets: Mapping[TopicPartition, int], deadline: Deadline
 ) -> LogctlError | None:
     from logctl.wire.messages.alter_share_group_offsets import (
         AlterShareGroupOffsetsRequest,
@@ -221,13 +214,13 @@ def _alter_share(
         AlterShareGroupOffsetsRequestTopic(
             topic, [AlterShareGroupOffsetsRequestPartition(number, offsets[topic, number]) for number in numbers]
         )
-        for topic, numbers in _by_topic(offsets).items()
+        for topic, numbers in by_topic(offsets).items()
     ]
     return _ask(coordinators, group, AlterShareGroupOffsetsRequest(group_id=group, topics=topics), deadline)
 
 
 def _forget_share(
-    coordinators: Coordinators, group: str, places: Sequence[Place], deadline: Deadline
+    coordinators: Coordinators, group: str, places: Sequence[TopicPartition], deadline: Deadline
 ) -> LogctlError | None:
     """Offsets of share groups are deleted by topic; the plan ensures that all partitions of the topic are named."""
     from logctl.wire.messages.delete_share_group_offsets import (
@@ -235,7 +228,7 @@ def _forget_share(
         DeleteShareGroupOffsetsRequestTopic,
     )
 
-    topics = [DeleteShareGroupOffsetsRequestTopic(topic) for topic in _by_topic(places)]
+    topics = [DeleteShareGroupOffsetsRequestTopic(topic) for topic in by_topic(places)]
     return _ask(coordinators, group, DeleteShareGroupOffsetsRequest(group_id=group, topics=topics), deadline)
 
 

@@ -28,7 +28,7 @@ from logctl.client.capabilities import lacking
 from logctl.client.coordinators import Coordinators, GroupResult, newest
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, edges
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, Metadata, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
@@ -157,7 +157,7 @@ def _is_empty(listed: GroupOverview) -> bool:
     return bool(listed.kind) and listed.state.lower() in IDLE_STATES
 
 
-def _readers(group: Group) -> dict[Place, Member]:
+def _readers(group: Group) -> dict[TopicPartition, Member]:
     return {
         (topic, number): member
         for member in group.members
@@ -166,7 +166,9 @@ def _readers(group: Group) -> dict[Place, Member]:
     }
 
 
-def _wanted(positions: Mapping[str, Entries], readers: Mapping[str, Mapping[Place, Member]]) -> dict[str, set[int]]:
+def _wanted(
+    positions: Mapping[str, Entries], readers: Mapping[str, Mapping[TopicPartition, Member]]
+) -> dict[str, set[int]]:
     wanted: dict[str, set[int]] = {}
     for topics in positions.values():
         for topic, entries in topics.items():
@@ -300,10 +302,12 @@ def _read_starts(request: Any, response: Any) -> Iterable[GroupResult]:
 # -- both together -----------------------------------------------------------------------------------------------------
 
 
-def _lag(group: Group, topics: Entries, readers: Mapping[Place, Member], ends: Edges, cluster: Cluster) -> GroupLag:
+def _lag(
+    group: Group, topics: Entries, readers: Mapping[TopicPartition, Member], ends: Edges, cluster: Cluster
+) -> GroupLag:
     rows: list[PartitionLag] = []
     share = group.kind == SHARE
-    without = _by_topic(place for place in readers if place in cluster.leaders)
+    without = by_topic(place for place in readers if place in cluster.leaders)
     for topic in sorted({*topics, *without}):
         edge = _Edge(ends, topic)
         entries = topics.get(topic, ())
@@ -357,13 +361,6 @@ def _share_row(topic: str, entry: Any, edge: _Edge, member: Mapping[int, Member]
 
 def _number(entry: PartitionLag) -> int:
     return entry.partition
-
-
-def _by_topic(places: Iterable[Place]) -> dict[str, list[int]]:
-    topics: dict[str, list[int]] = {}
-    for topic, number in places:
-        topics.setdefault(topic, []).append(number)
-    return topics
 
 
 # -- the records themselves --------------------------------------------------------------------------------------------
@@ -433,9 +430,9 @@ def _spans(lags: Iterable[GroupLag], at_most: int | None) -> dict[tuple[str, int
 
 def _first_of_each(
     spans: Mapping[tuple[str, int, int], Span],
-) -> tuple[dict[Place, Span], dict[tuple[str, int, int], Span]]:
+) -> tuple[dict[TopicPartition, Span], dict[tuple[str, int, int], Span]]:
     """A Fetch names a partition once: those that several groups read at different places are asked about in turns."""
-    wave: dict[Place, Span] = {}
+    wave: dict[TopicPartition, Span] = {}
     left: dict[tuple[str, int, int], Span] = {}
     for (topic, number, begin), span in spans.items():
         if (topic, number) in wave:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag import GroupLag, PartitionLag
 from logctl.admin.groups.lag_verdict import PATIENCE_S, LagFacts, LagSample, LagVerdict, judge, judge_group, judge_once
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 
 LOOKS: Final = 24
 """How many looks a window holds; the oldest gives way."""
@@ -32,7 +32,7 @@ class _Kept(NamedTuple):
     """One look at one group."""
 
     at_s: float
-    places: tuple[Place, ...]
+    places: tuple[TopicPartition, ...]
     committed: array[int]
     end: array[int]
 
@@ -113,7 +113,7 @@ def _or_unknown(offset: int | None) -> int:
 Known = list[tuple[_Kept, Sequence[int]]]
 
 
-def _known(past: Sequence[_Kept], places: tuple[Place, ...]) -> Known:
+def _known(past: Sequence[_Kept], places: tuple[TopicPartition, ...]) -> Known:
     """Each look with where in it the places of the last look are found; -1 where they are not."""
     numbers = range(len(places))
     found: Known = []

@@ -16,7 +16,7 @@ from logctl.admin.groups.changes import key, place
 from logctl.admin.groups.groups import group_names, unknown_group
 from logctl.admin.groups.kinds import IDLE_STATES, SHARE
 from logctl.client.names import or_near, refuse_patterns
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
@@ -52,12 +52,12 @@ def live_group(name: str, state: Mapping[str, Any]) -> OperationFailed:
     )
 
 
-def positions(state: State) -> dict[Place, int]:
+def positions(state: State) -> dict[TopicPartition, int]:
     """The offsets of a state, by place."""
     return {} if state is None else {place(name): offset for name, offset in state["offsets"].items()}
 
 
-def moving(group: str, state: State, offsets: Mapping[Place, int], sentence: str) -> tuple[Change, Step]:
+def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sentence: str) -> tuple[Change, Step]:
     """The change and the step that put a group at `offsets`, with the way back."""
     resource = group_resource(group)
     current = positions(state)
@@ -78,7 +78,7 @@ def moving(group: str, state: State, offsets: Mapping[Place, int], sentence: str
     return change, step
 
 
-def _arguments(group: str, kind: str | None, offsets: Mapping[Place, int | None]) -> dict[str, Any]:
+def _arguments(group: str, kind: str | None, offsets: Mapping[TopicPartition, int | None]) -> dict[str, Any]:
     return {
         "group": group,
         "type": kind,
@@ -86,7 +86,7 @@ def _arguments(group: str, kind: str | None, offsets: Mapping[Place, int | None]
     }
 
 
-def moves_text(current: Mapping[Place, int], offsets: Mapping[Place, int]) -> str:
+def moves_text(current: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> str:
     """'orders-0 5 -> 0 (-5), orders-1 - -> 0', the first few of them."""
     parts = []
     for at, offset in list(offsets.items())[:_NAMED]:
@@ -101,7 +101,7 @@ def _more(count: int) -> str:
     return f" and {count - _NAMED} more" if count > _NAMED else ""
 
 
-def _names(places: Sequence[Place]) -> str:
+def _names(places: Sequence[TopicPartition]) -> str:
     return ", ".join(map(key, places[:_NAMED])) + _more(len(places))
 
 
@@ -226,12 +226,12 @@ class DeleteOffsets(NamedTuple):
         )  # fmt: skip
         return Plan(title, (change,), (step,), notes, (), snapshot.cluster_id, self.wants())
 
-    def _includes(self, at: Place) -> bool:
+    def _includes(self, at: TopicPartition) -> bool:
         return not self.scope or any(
             at[0] == topic and (numbers is None or at[1] in numbers) for topic, numbers in self.scope
         )
 
-    def _absent(self, current: Mapping[Place, int]) -> Iterable[str]:
+    def _absent(self, current: Mapping[TopicPartition, int]) -> Iterable[str]:
         topics = {at[0] for at in current}
         for topic, numbers in self.scope:
             if numbers is None and topic not in topics:
@@ -240,7 +240,7 @@ class DeleteOffsets(NamedTuple):
                 if (topic, number) not in current:
                     yield f"group {self.group} has no committed offset in {topic}-{number}"
 
-    def _check_whole_topics(self, current: Mapping[Place, int], gone: Sequence[Place]) -> None:
+    def _check_whole_topics(self, current: Mapping[TopicPartition, int], gone: Sequence[TopicPartition]) -> None:
         for topic in {at[0] for at in gone}:
             if any(at[0] == topic and at not in gone for at in current):
                 raise OperationFailed(

@@ -8,7 +8,7 @@ from logctl.admin.groups.groups import FoundGroups, GroupSelection
 from logctl.admin.groups.lag import PartitionLag, lag_of_groups
 from logctl.admin.records.sample import Span, glance
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, UsageError
 from logctl.wire.records import Record as Record
@@ -57,7 +57,7 @@ def peek(
     return FoundGroups([one for one in peeked if one.unread or scope], failures, found.cluster_id)
 
 
-def _place(entry: PartitionLag) -> Place:
+def _place(entry: PartitionLag) -> TopicPartition:
     return entry.topic, entry.partition
 
 
@@ -86,8 +86,8 @@ def _last(records: tuple[Record, ...], count: int) -> tuple[Record, ...]:
 
 
 def _read(
-    cluster: Cluster, spans: dict[Place, Span], failures: dict[str, LogctlError], deadline: Deadline
-) -> dict[Place, tuple[Record, ...]]:
+    cluster: Cluster, spans: dict[TopicPartition, Span], failures: dict[str, LogctlError], deadline: Deadline
+) -> dict[TopicPartition, tuple[Record, ...]]:
     wanted = {place: span for place, span in spans.items() if span.offset < span.end and span.limit}
     seen = glance(cluster, wanted, deadline)
     failures.update((f"{topic}-{number}", error) for (topic, number), error in seen.failures.items())

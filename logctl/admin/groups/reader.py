@@ -29,7 +29,7 @@ from logctl.admin.groups.operations import is_live, live_group
 from logctl.client.consumer import Consumer
 from logctl.client.coordinators import Coordinators, GroupResult, newest
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
@@ -65,14 +65,14 @@ class GroupReader:
         self._member_id = ""
         self._epoch = _OUTSIDE
         self._topics: list[str] = []
-        self._owned: set[Place] = set()
-        self._committed: dict[Place, int] = {}
+        self._owned: set[TopicPartition] = set()
+        self._committed: dict[TopicPartition, int] = {}
         self._next_beat = self._next_commit = Deadline(0.0)
 
     def open(self, deadline: Deadline) -> None:
         """Join the group and get an assignment. Raises what `Consumer.open` does, and OperationFailed for a
         group that cannot be joined."""
-        places = self._consumer.places(deadline)
+        places = self._consumer.partitions(deadline)
         self._consumer.is_member = self._try_to_join(deadline)
         if not self._consumer.is_member:
             self._take_all(places, deadline)
@@ -111,7 +111,7 @@ class GroupReader:
             raise refusal(f"cannot commit offsets of group {self._group}", code, result)
         self._committed.update(new)
 
-    def _commit_request(self, offsets: Mapping[Place, int]) -> Any:
+    def _commit_request(self, offsets: Mapping[TopicPartition, int]) -> Any:
         return commit_request(self._cluster, self._group, offsets, self._member_id, self._epoch)
 
     def _ask(self, request: Any, deadline: Deadline) -> tuple[int, Any]:
@@ -131,7 +131,7 @@ class GroupReader:
 
     # -- the place in the group --------------------------------------------------------------------------------------
 
-    def _take_all(self, places: list[Place], deadline: Deadline) -> None:
+    def _take_all(self, places: list[TopicPartition], deadline: Deadline) -> None:
         described = describe(self._coordinators, {self._group: None}, deadline)
         found = described.groups.get(self._group)
         if found is not None and is_live({"state": found.state}):
@@ -223,19 +223,19 @@ class GroupReader:
         self._own(target - self._owned, deadline)
         self._next_beat = Deadline(0.0)  # the coordinator waits for the confirmation
 
-    def _own(self, places: set[Place], deadline: Deadline) -> None:
+    def _own(self, places: set[TopicPartition], deadline: Deadline) -> None:
         if not places:
             return
         held = self._positions(deadline)
         self._consumer.take(sorted(places), {at: held[at] for at in places if at in held}, deadline)
         self._owned |= places
 
-    def _drop(self, places: set[Place]) -> None:
+    def _drop(self, places: set[TopicPartition]) -> None:
         self._consumer.drop(places)
         self._committed = {place: at for place, at in self._committed.items() if place not in places}
         self._owned = self._owned - places
 
-    def _positions(self, deadline: Deadline) -> Mapping[Place, int]:
+    def _positions(self, deadline: Deadline) -> Mapping[TopicPartition, int]:
         """What the group has committed."""
         failures: dict[str, LogctlError] = {}
         without_members = Group(self._group, "", "", "", "", self._coordinators.of[self._group], ())

@@ -35,7 +35,7 @@ from logctl.admin.groups.operations import (
 )
 from logctl.client.deadline import Deadline
 from logctl.client.names import near_names, unknown_topics
-from logctl.client.positions import Place, Range, list_offsets, ranges
+from logctl.client.positions import Range, TopicPartition, list_offsets, ranges
 from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed, UsageError
 
@@ -90,10 +90,10 @@ class ResetGroups(NamedTuple):
 
     names: tuple[str, ...]
     target: ResetTarget
-    places: tuple[Place, ...] | None = None
-    held: Mapping[Place, Range] = MappingProxyType({})
-    times: Mapping[Place, int] = MappingProxyType({})
-    filed: Mapping[str, Mapping[Place, int]] = MappingProxyType({})
+    places: tuple[TopicPartition, ...] | None = None
+    held: Mapping[TopicPartition, Range] = MappingProxyType({})
+    times: Mapping[TopicPartition, int] = MappingProxyType({})
+    filed: Mapping[str, Mapping[TopicPartition, int]] = MappingProxyType({})
     skip_live: bool = False
     existing: tuple[str, ...] = ()
 
@@ -136,10 +136,10 @@ class ResetGroups(NamedTuple):
             title, tuple(changes), tuple(steps), tuple(notes), tuple(warnings), snapshot.cluster_id, wants
         )  # fmt: skip
 
-    def wanted(self, name: str, state: State) -> tuple[dict[Place, int], list[str]]:
+    def wanted(self, name: str, state: State) -> tuple[dict[TopicPartition, int], list[str]]:
         """Where a group shall be, in every partition meant, moved or not, and what was not possible as asked."""
         current = positions(state)
-        offsets: dict[Place, int] = {}
+        offsets: dict[TopicPartition, int] = {}
         doubts: list[str] = []
         for at in self._places(name, state, current):
             if at not in self.held:
@@ -149,7 +149,7 @@ class ResetGroups(NamedTuple):
             offsets[at] = self._within(at, asked, doubts)
         return offsets, doubts
 
-    def _places(self, name: str, state: State, current: Mapping[Place, int]) -> Sequence[Place]:
+    def _places(self, name: str, state: State, current: Mapping[TopicPartition, int]) -> Sequence[TopicPartition]:
         if self.target.to is ResetTo.FILE:
             return list(self.filed.get(name, ()))
         if self.places is not None:
@@ -158,7 +158,7 @@ class ResetGroups(NamedTuple):
             raise unknown_group(name, self.existing)
         return list(current)
 
-    def _asked(self, name: str, at: Place, current: Mapping[Place, int]) -> int:
+    def _asked(self, name: str, at: TopicPartition, current: Mapping[TopicPartition, int]) -> int:
         held, value = self.held[at], self.target.value
         match self.target.to:
             case ResetTo.EARLIEST:
@@ -179,7 +179,7 @@ class ResetGroups(NamedTuple):
                     raise OperationFailed(sentence, "use --to-earliest or --to-latest")
                 return current[at] + value
 
-    def _within(self, at: Place, offset: int, doubts: list[str]) -> int:
+    def _within(self, at: TopicPartition, offset: int, doubts: list[str]) -> int:
         held = self.held[at]
         if offset < held.first:
             doubts.append(f"{key(at)} begins at offset {held.first}: using {held.first} instead of {offset}")
@@ -202,7 +202,7 @@ def prepare(
     cluster: Cluster,
     scope: ResetScope,
     target: ResetTarget,
-    filed: Mapping[str, Mapping[Place, int]],
+    filed: Mapping[str, Mapping[TopicPartition, int]],
     deadline: Deadline,
 ) -> ResetGroups:
     """Look up what the plan of a reset depends on. Raises OperationFailed for a topic that does not exist, UsageError
@@ -221,14 +221,14 @@ def prepare(
         asked = list(dict.fromkeys(at for state in seen.states.values() for at in positions(state)))
         places = there = tuple(_existing(cluster, asked, deadline))
     held = ranges(cluster, there, False, deadline) if there else {}
-    times: dict[Place, int] = {}
+    times: dict[TopicPartition, int] = {}
     if target.to is ResetTo.TIME and there:
         times = list_offsets(cluster, dict.fromkeys(there, target.value), False, deadline)
     meant = None if scope.topics is None else places
     return ResetGroups(scope.names, target, meant, held, times, filed, scope.skip_live)
 
 
-def _existing(cluster: Cluster, places: Sequence[Place], deadline: Deadline) -> tuple[Place, ...]:
+def _existing(cluster: Cluster, places: Sequence[TopicPartition], deadline: Deadline) -> tuple[TopicPartition, ...]:
     if not places:
         return ()
     found = cluster.refresh(deadline, sorted({topic for topic, _ in places})).topics
@@ -238,7 +238,7 @@ def _existing(cluster: Cluster, places: Sequence[Place], deadline: Deadline) -> 
 
 def _partitions(
     cluster: Cluster, topics: Iterable[tuple[str, tuple[int, ...] | None]], deadline: Deadline
-) -> Iterable[Place]:
+) -> Iterable[TopicPartition]:
     """Every partition meant, each once. `:0,1` of topics that a group never read counts too."""
     wanted = list(topics)
     seen = cluster.refresh(deadline, [name for name, _ in wanted]).topics
@@ -246,7 +246,7 @@ def _partitions(
     missing = [name for name, _ in wanted if not counts.get(name)]
     if missing:
         raise unknown_topics(missing, [topic.name for topic in cluster.refresh(deadline, None).topics])
-    found: dict[Place, None] = {}
+    found: dict[TopicPartition, None] = {}
     for name, numbers in wanted:
         for number in range(counts[name]) if numbers is None else numbers:
             if number >= counts[name]:

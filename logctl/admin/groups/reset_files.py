@@ -12,14 +12,14 @@ import csv
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.errors import UsageError
 from logctl.files.spreadsheets import unmarked
 
 _UNQUOTED_LENGTH: Final = 24
 _LARGEST_OFFSET: Final = (1 << 63) - 1
 
-Positions = Mapping[str, Mapping[Place, int]]
+Positions = Mapping[str, Mapping[TopicPartition, int]]
 """Group -> place -> offset."""
 
 
@@ -41,11 +41,11 @@ def _quoted(text: str) -> str:
     return f'"{escaped}"'
 
 
-def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, dict[Place, int]]:
+def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, dict[TopicPartition, int]]:
     """The offsets of `groups` in the file. Rows without a group are the only group's, and rows of other groups are left
     out. Raises UsageError that names the line and the field."""
     wanted = list(groups)
-    positions: dict[str, dict[Place, int]] = {}
+    positions: dict[str, dict[TopicPartition, int]] = {}
     for number, row in _rows(text, source):
         where = f"{source}, line {number}"
         if len(row) == 3 and len(wanted) == 1:

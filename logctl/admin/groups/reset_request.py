@@ -19,7 +19,7 @@ from logctl.admin.groups.reset import (
     parse_scope,
     prepare,
 )
-from logctl.client.positions import Place, parse_time_ms
+from logctl.client.positions import TopicPartition, parse_time_ms
 from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 
@@ -48,7 +48,7 @@ class ResetRequest(NamedTuple):
         names = self.chosen.find(session)
         if self.wait:
             wait_until_empty(session, names)
-        filed: Mapping[str, Mapping[Place, int]] = {}
+        filed: Mapping[str, Mapping[TopicPartition, int]] = {}
         if self.file is not None:
             filed = _read(self.file, names)
             names = tuple(filed)
@@ -57,7 +57,7 @@ class ResetRequest(NamedTuple):
         return reset._replace(existing=group_names(session.cluster, session.deadline))
 
 
-def _read(path: str, names: tuple[str, ...]) -> dict[str, dict[Place, int]]:
+def _read(path: str, names: tuple[str, ...]) -> dict[str, dict[TopicPartition, int]]:
     from logctl.admin.groups.reset_files import read_positions
     from logctl.files.text import read_text, source_name
 

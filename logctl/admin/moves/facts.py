@@ -15,7 +15,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot
 from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
 from logctl.client.configs import Entity, describe_each
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 
@@ -33,8 +33,8 @@ class MoveFacts(NamedTuple):
     """`sizes`: of the largest replica of each partition. `write_rates`: in bytes a second."""
 
     log_dirs: tuple[BrokerLogDir, ...] = ()
-    sizes: Mapping[Place, int] = MappingProxyType({})
-    write_rates: Mapping[Place, int] = MappingProxyType({})
+    sizes: Mapping[TopicPartition, int] = MappingProxyType({})
+    write_rates: Mapping[TopicPartition, int] = MappingProxyType({})
     min_isr: Mapping[str, int] = MappingProxyType({})
 
     @property
@@ -102,8 +102,8 @@ def observe_facts(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) 
     return seen
 
 
-def _sizes(log_dirs: Iterable[BrokerLogDir]) -> dict[Place, int]:
-    sizes: dict[Place, int] = {}
+def _sizes(log_dirs: Iterable[BrokerLogDir]) -> dict[TopicPartition, int]:
+    sizes: dict[TopicPartition, int] = {}
     for log_dir in log_dirs:
         for replica in log_dir.replicas:
             place = replica.topic, replica.partition

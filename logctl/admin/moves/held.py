@@ -11,7 +11,7 @@ from logctl.admin.moves.reassignments import MOVES
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.names import unknown_topics
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.errors import Declined, OperationFailed
 
 _NAMED_AT_MOST = 5
@@ -23,7 +23,7 @@ class HeldPartition(NamedTuple):
     """A partition that a broker has a replica of. `settled`: its replicas before a reassignment that is in progress;
     `target`: its replicas afterwards."""
 
-    place: Place
+    place: TopicPartition
     partition: Partition
     settled: tuple[int, ...]
     target: tuple[int, ...]

@@ -9,10 +9,11 @@ from logctl.admin.changes.operation import Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
 from logctl.admin.moves.limits import MoveLimits
-from logctl.admin.moves.reassignments import MOVES, TargetReplicas, by_topic
+from logctl.admin.moves.reassignments import MOVES, TargetReplicas
 from logctl.admin.moves.schedule import schedule
 from logctl.admin.topics.elections import Elect, ElectionType
 from logctl.admin.topics.partitions import place_text
+from logctl.client.positions import by_topic
 from logctl.errors import Declined
 
 

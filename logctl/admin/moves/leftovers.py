@@ -19,7 +19,7 @@ from logctl.admin.moves.throttles import ThrottleSettings, throttle_settings
 from logctl.admin.topics.partitions import parse_place
 from logctl.client.configs import Entity
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 
 CLAIMS: Final = Resource("throttle-claims", "open")
@@ -92,7 +92,7 @@ def claims_in(snapshot: Snapshot) -> list[OpenClaim]:
     return list((snapshot.states.get(CLAIMS) or {}).get("claims", ()))
 
 
-def claims_ending_with(places: Iterable[Place], snapshot: Snapshot) -> list[OpenClaim]:
+def claims_ending_with(places: Iterable[TopicPartition], snapshot: Snapshot) -> list[OpenClaim]:
     """Those that only the running reassignments of these partitions need. A process that waits for them removes its
     throttles itself."""
     moving, ending = set(map(parse_place, snapshot.states.get(MOVES) or {})), set(places)

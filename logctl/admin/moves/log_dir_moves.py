@@ -24,13 +24,13 @@ from logctl.admin.moves.held import chosen_partitions, listed, refuse_unknown
 from logctl.admin.moves.leftovers import CLAIMS, UNCLAIMED, claims_in, restoration, unclaimed_settings
 from logctl.admin.moves.limits import check_gates
 from logctl.admin.moves.owned_throttles import claim_of, throttled
-from logctl.admin.moves.reassignments import TargetReplicas, by_topic
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.throttles import LOG_DIR_RATE
 from logctl.admin.topics.logdirs import BrokerLogDir, describe_log_dirs
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.wire.messages.alter_replica_log_dirs import (
@@ -39,7 +39,7 @@ from logctl.wire.messages.alter_replica_log_dirs import (
     AlterReplicaLogDirTopic,
 )
 
-Paths = Mapping[Place, str]
+Paths = Mapping[TopicPartition, str]
 
 
 class MoveBetweenLogDirs(NamedTuple):
@@ -77,7 +77,7 @@ class MoveBetweenLogDirs(NamedTuple):
         plan = joined_plans(title, (restoration(one for one in others if one.is_left_over), plan), snapshot.cluster_id)
         return plan if plan.steps else plan._replace(notes=(f"no replica of broker {self.broker} has to move",))
 
-    def _held(self, snapshot: Snapshot) -> list[Place]:
+    def _held(self, snapshot: Snapshot) -> list[TopicPartition]:
         held = [one.place for one in chosen_partitions(snapshot, self.places) if self.broker in one.partition.replicas]
         if not held:
             raise OperationFailed(
@@ -109,7 +109,7 @@ def _levelled(log_dirs: Sequence[BrokerLogDir], any_disk: bool) -> Paths:
 
 def moves_in_file(targets: Iterable[TargetReplicas], facts: MoveFacts, allowed: Collection[str]) -> Plan:
     """The steps for the `log_dirs` of a reassignment, once its replicas are on their brokers."""
-    wanted: dict[int, dict[Place, str]] = {}
+    wanted: dict[int, dict[TopicPartition, str]] = {}
     for target in targets:
         for broker, path in zip(target.replicas, target.log_dirs, strict=False):
             if path != "any":
@@ -156,7 +156,7 @@ def _without_room(broker: int, wanted: Paths, log_dirs: Sequence[BrokerLogDir], 
     ]
 
 
-def _resource(place: Place, broker: int) -> Resource:
+def _resource(place: TopicPartition, broker: int) -> Resource:
     return Resource("replica-dir", f"{place_text(place)}@{broker}")
 
 
@@ -166,7 +166,7 @@ def _paths(log_dirs: Iterable[BrokerLogDir], *, future: bool = False) -> Paths:
 
 
 def observe_replica_dirs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
-    by_broker: dict[int, list[Place]] = {}
+    by_broker: dict[int, list[TopicPartition]] = {}
     for partition, _, broker_id in (name.rpartition("@") for name in names):
         by_broker.setdefault(int(broker_id), []).append(parse_place(partition))
     seen = ObservedStates({}, {})

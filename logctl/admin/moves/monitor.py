@@ -11,11 +11,11 @@ from typing import NamedTuple
 from logctl.admin.balance.waves import ReplicaMove, busiest_bytes, duration_s
 from logctl.admin.moves.estimate import CopyHistory, TimeLeft
 from logctl.admin.moves.facts import reported_log_dirs
-from logctl.admin.moves.reassignments import RunningReassignment, by_topic, under_way
+from logctl.admin.moves.reassignments import RunningReassignment, under_way
 from logctl.admin.moves.throttles import NO_THROTTLES, Throttles, replication_throttles
 from logctl.admin.topics.logdirs import BrokerLogDir
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 
@@ -60,12 +60,14 @@ class MoveMonitor:
     """Remembers how far each reassignment was."""
 
     def __init__(self) -> None:
-        self._each: dict[Place, CopyHistory] = defaultdict(CopyHistory)
+        self._each: dict[TopicPartition, CopyHistory] = defaultdict(CopyHistory)
         self._all = CopyHistory()
-        self._sizes: dict[Place, tuple[int, int]] = {}
+        self._sizes: dict[TopicPartition, tuple[int, int]] = {}
         """Copied and total bytes, as last seen."""
 
-    def look(self, cluster: Cluster, deadline: Deadline, places: Iterable[Place] | None = None) -> RunningMoves:
+    def look(
+        self, cluster: Cluster, deadline: Deadline, places: Iterable[TopicPartition] | None = None
+    ) -> RunningMoves:
         """These partitions, or all, as far as they are being moved. Raises NotOffered where that is not reported."""
         moving = dict(sorted(under_way(cluster, places, deadline).items()))
         for place in self._each.keys() - moving.keys():
@@ -83,7 +85,7 @@ class MoveMonitor:
         return self._together(moves)
 
     def _measured(
-        self, place: Place, one: RunningReassignment, seen: _SeenReplicas, throttles: Throttles
+        self, place: TopicPartition, one: RunningReassignment, seen: _SeenReplicas, throttles: Throttles
     ) -> RunningMove:
         before, after = (tuple(sorted(one.replicas - others)) for others in (one.adding, one.removing))
         rest = ReplicaMove(place, before, after, seen.leader(place))
@@ -132,10 +134,10 @@ class _SeenReplicas:
             if not replica.is_future
         }
 
-    def leader(self, place: Place) -> int:
+    def leader(self, place: TopicPartition) -> int:
         return self._cluster.leaders.get(place, (-1,))[0]
 
-    def size(self, place: Place, broker: int) -> int | None:
+    def size(self, place: TopicPartition, broker: int) -> int | None:
         return self._replicas.get((place, broker), (None,))[0]
 
     def obstacle(self, rest: ReplicaMove) -> str:

@@ -9,10 +9,11 @@ from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import Snapshot, Wants
 from logctl.admin.moves.held import chosen_partitions, listed
 from logctl.admin.moves.limits import MoveLimits
-from logctl.admin.moves.reassignments import TargetReplicas, by_topic
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.schedule import looks_for, schedule
 from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
+from logctl.client.positions import by_topic
 from logctl.errors import UsageError
 
 

@@ -25,11 +25,11 @@ from logctl.admin.configs.changes import change_settings
 from logctl.admin.listings.units import rate_text
 from logctl.admin.moves.facts import reported_log_dirs
 from logctl.admin.moves.held import listed
-from logctl.admin.moves.reassignments import by_topic, under_way
+from logctl.admin.moves.reassignments import under_way
 from logctl.admin.moves.throttles import LOG_DIR_RATE, RATES, REPLICAS, ThrottleSettings, throttle_settings
 from logctl.client.configs import Entity
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, OperationFailed, StalePlan
 
@@ -54,7 +54,7 @@ class ThrottleClaim(NamedTuple):
         return Resource("throttles", self.plan_id or _OWN)
 
     @property
-    def places(self) -> list[Place]:
+    def places(self) -> list[TopicPartition]:
         return [(topic, number) for topic, numbers in self.partitions.items() for number in numbers]
 
     def for_waves(self) -> dict[str, Any]:
@@ -97,7 +97,11 @@ def _without(text: str | None, partitions: Iterable[int], before: str | None) ->
 
 
 def claim_of(
-    before: ThrottleSettings, places: Iterable[Place], brokers: Iterable[int], bytes_per_s: int, rates: Sequence[str]
+    before: ThrottleSettings,
+    places: Iterable[TopicPartition],
+    brokers: Iterable[int],
+    bytes_per_s: int,
+    rates: Sequence[str],
 ) -> ThrottleClaim:
     """`rates`: the settings that are set. Raises OperationFailed where those of before are not known."""
 

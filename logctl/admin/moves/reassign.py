@@ -14,9 +14,10 @@ from logctl.admin.moves.limits import MoveLimits
 from logctl.admin.moves.log_dir_moves import moves_in_file
 from logctl.admin.moves.move_partitions import MovePartitions
 from logctl.admin.moves.plan_listing import ListedReassignmentPlan, summary_lines
-from logctl.admin.moves.reassignments import TargetReplicas, by_topic
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.report import report_of
 from logctl.admin.moves.schedule import MoveSchedule, looks_for, schedule
+from logctl.client.positions import by_topic
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:

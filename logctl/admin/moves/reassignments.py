@@ -13,7 +13,7 @@ from logctl.admin.changes.snapshot import IN_PROGRESS, ObservedStates, Partition
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
@@ -25,7 +25,7 @@ class TargetReplicas(NamedTuple):
     """Where a partition shall be, the preferred leader first. `origin`: where it was when that was planned, if known.
     `log_dirs`: the directory of each replica, or "any"."""
 
-    place: Place
+    place: TopicPartition
     replicas: tuple[int, ...]
     origin: tuple[int, ...] = ()
     log_dirs: tuple[str, ...] = ()
@@ -42,15 +42,8 @@ class RunningReassignment(NamedTuple):
         return {"adding": sorted(self.adding), "removing": sorted(self.removing)}
 
 
-def held(place: Place) -> Resource:
+def held(place: TopicPartition) -> Resource:
     return Resource("replicas", place_text(place))
-
-
-def by_topic(places: Iterable[Place]) -> dict[str, list[int]]:
-    found: dict[str, list[int]] = {}
-    for topic, number in places:
-        found.setdefault(topic, []).append(number)
-    return found
 
 
 def arguments_of(targets: Iterable[TargetReplicas]) -> dict[str, Any]:
@@ -58,11 +51,13 @@ def arguments_of(targets: Iterable[TargetReplicas]) -> dict[str, Any]:
     return {"partitions": [[*target.place, list(target.replicas)] for target in targets]}
 
 
-def targets_in(arguments: Mapping[str, Any]) -> dict[Place, tuple[int, ...]]:
+def targets_in(arguments: Mapping[str, Any]) -> dict[TopicPartition, tuple[int, ...]]:
     return {(str(topic), int(number)): tuple(map(int, ids)) for topic, number, ids in arguments["partitions"]}
 
 
-def under_way(cluster: Cluster, places: Iterable[Place] | None, deadline: Deadline) -> dict[Place, RunningReassignment]:
+def under_way(
+    cluster: Cluster, places: Iterable[TopicPartition] | None, deadline: Deadline
+) -> dict[TopicPartition, RunningReassignment]:
     """Each of these partitions (None: of all) that moves."""
     from logctl.wire.messages.list_partition_reassignments import (
         ListPartitionReassignmentsRequest,
@@ -86,8 +81,8 @@ def under_way(cluster: Cluster, places: Iterable[Place] | None, deadline: Deadli
 
 
 def reassign(
-    cluster: Cluster, targets: Mapping[Place, Sequence[int] | None], deadline: Deadline
-) -> dict[Place, LogctlError | None]:
+    cluster: Cluster, targets: Mapping[TopicPartition, Sequence[int] | None], deadline: Deadline
+) -> dict[TopicPartition, LogctlError | None]:
     """Start reassignments, or cancel them with None. Returns the refusal of each partition, or None."""
     from logctl.wire.messages.alter_partition_reassignments import (
         AlterPartitionReassignmentsRequest,
@@ -109,7 +104,7 @@ def reassign(
     return {place: _outcome(place, results.get(place), cancels=ids is None) for place, ids in targets.items()}
 
 
-def _outcome(place: Place, result: Any, *, cancels: bool) -> LogctlError | None:
+def _outcome(place: TopicPartition, result: Any, *, cancels: bool) -> LogctlError | None:
     if result is None:
         return OperationFailed(f"the cluster reported no result for {place_text(place)}")
     if result.error_code in (errors.NONE, errors.NO_REASSIGNMENT_IN_PROGRESS):  # it has ended meanwhile
@@ -119,8 +114,8 @@ def _outcome(place: Place, result: Any, *, cancels: bool) -> LogctlError | None:
 
 
 def partitions_now(
-    cluster: Cluster, places: Iterable[Place], deadline: Deadline
-) -> tuple[dict[Place, Partition], dict[str, LogctlError]]:
+    cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline
+) -> tuple[dict[TopicPartition, Partition], dict[str, LogctlError]]:
     """Those of the partitions that exist, and why others could not be looked at, by name."""
     wanted = dict.fromkeys(places)
     topics, failures = topics_of(cluster, cluster.refresh(deadline, by_topic(wanted)))

@@ -7,18 +7,18 @@ from typing import NamedTuple
 
 from logctl.admin.changes.operation import Plan, Risk, Step
 from logctl.admin.changes.snapshot import Snapshot, Wants
-from logctl.admin.moves.reassignments import TargetReplicas, by_topic
+from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.admin.topics.partitions import place_text
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 
 
 class ReplicaPath(NamedTuple):
     """`current` is None where the broker does not report the replica; `future`: where it is being copied to."""
 
-    partition: Place
+    partition: TopicPartition
     broker: int
     wanted: str
     current: str | None

@@ -36,7 +36,7 @@ from logctl.admin.topics.partitions import place_text
 from logctl.admin.wording import counted
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 
@@ -62,9 +62,9 @@ class _WaveRun:
         self._arguments = arguments
         self._deadline = deadline
         self._targets = targets_in(arguments)
-        self._outcomes: dict[Place, LogctlError | None] = {}
-        self._open: set[Place] = set()
-        self._ended_s: dict[Place, float] = {}
+        self._outcomes: dict[TopicPartition, LogctlError | None] = {}
+        self._open: set[TopicPartition] = set()
+        self._ended_s: dict[TopicPartition, float] = {}
         """Since when a partition no longer moves and has other replicas, as it does after a cancellation."""
         self._throttle: WaveThrottle | None = None
         self._calm: ClusterStrain | None = None
@@ -100,7 +100,7 @@ class _WaveRun:
         if safe := [place for place, one in found.items() if set(one.isr) - moving[place].adding]:
             reassign(self._cluster, dict.fromkeys(safe), self._deadline)
 
-    def _wave(self) -> tuple[Wave, set[Place]]:
+    def _wave(self) -> tuple[Wave, set[TopicPartition]]:
         """The moves from where the partitions are now, and those that the cluster has begun."""
         moving = under_way(self._cluster, self._targets, self._deadline)
         wave = []
@@ -178,7 +178,7 @@ class _WaveRun:
             stuck=seen.stuck,
         )
 
-    def _settle(self, ended: set[Place]) -> None:
+    def _settle(self, ended: set[TopicPartition]) -> None:
         """These do not move any more: they have arrived, were deleted, or were cancelled by another client."""
         found = partitions_now(self._cluster, ended, self._deadline)[0] if ended else {}
         for place in ended:
@@ -202,7 +202,7 @@ class _WaveRun:
             if rate != in_force:
                 self._throttle.set_rate(rate, self._deadline)
 
-    def _elect(self, places: list[Place]) -> None:
+    def _elect(self, places: list[TopicPartition]) -> None:
         """An election that is refused leaves a leader that works, so the move has not failed."""
         if places:
             elect(self._cluster, {"kind": "preferred", "partitions": places}, self._deadline, False)

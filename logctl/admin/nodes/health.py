@@ -44,7 +44,7 @@ from logctl.client.coordinator_faults import OFFSETS_TOPIC, group_coordinator_fa
 from logctl.client.deadline import Deadline
 from logctl.client.fenced import fenced_brokers
 from logctl.client.link import Address
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.wire.messages.metadata import MetadataRequest
@@ -76,7 +76,7 @@ class ClusterView(NamedTuple):
     brokers: Mapping[int, ClusterBroker]
     topics: Mapping[str, Topic] = MappingProxyType({})
     min_isr: Mapping[str, int] = MappingProxyType({})
-    moves: Mapping[Place, ReassignmentProgress] = MappingProxyType({})
+    moves: Mapping[TopicPartition, ReassignmentProgress] = MappingProxyType({})
     log_dirs: Mapping[int, tuple[BrokerLogDir, ...]] = MappingProxyType({})
     quorum: Quorum | None = None
     fenced: frozenset[int] = frozenset()
@@ -299,7 +299,7 @@ _ASKS: Final[dict[str, Callable[[Cluster, ClusterView, Deadline], ClusterView]]]
 answers behind it waiting."""
 
 
-def _watched(view: ClusterView, earlier: ClusterView | None) -> dict[Place, ReassignmentProgress]:
+def _watched(view: ClusterView, earlier: ClusterView | None) -> dict[TopicPartition, ReassignmentProgress]:
     """The moves, with what their coming replicas lack and how long they have been standing still."""
     watched = {}
     for place, move in view.moves.items():
@@ -313,14 +313,14 @@ def _watched(view: ClusterView, earlier: ClusterView | None) -> dict[Place, Reas
     return watched
 
 
-def _behind(view: ClusterView, place: Place, move: ReassignmentProgress) -> int | None:
+def _behind(view: ClusterView, place: TopicPartition, move: ReassignmentProgress) -> int | None:
     if not all(broker in view.log_dirs for broker in move.adding):
         return None
     lags = (one.offset_lag(place) for broker in move.adding for one in view.log_dirs[broker])
     return sum(max(0, lag) for lag in lags)
 
 
-def _in_sync(view: ClusterView, place: Place) -> tuple[int, ...]:
+def _in_sync(view: ClusterView, place: TopicPartition) -> tuple[int, ...]:
     topic = view.topics.get(place[0])
     found = [one.isr for one in topic.partitions if one.number == place[1]] if topic is not None else []
     return found[0] if found else ()

@@ -147,7 +147,7 @@ def follow(scan: TopicScan, page: RecordPage) -> Iterator[RecordPage]:
     """The page with the records that come behind it, without end: as they come, the oldest are dropped."""
     consumer = Consumer(scan.cluster, [scan.topic], scan.options(stop=None))
     consumer.on_turn = scan.check
-    places = consumer.places(scan.deadline)
+    places = consumer.partitions(scan.deadline)
     consumer.take(places, {(scan.topic, number): offset for number, offset in page.high.items()}, scan.deadline)
     reading = _Portion(scan, page.progress, sum(one.size_bytes for one in page.records if not one.is_cut))
     kept, high = list(page.records), dict(page.high)
@@ -171,7 +171,7 @@ def read_record(scan: TopicScan, partition: int, offset: int) -> BrowsedRecord:
     consumer = Consumer(scan.cluster, [scan.topic], options)
     consumer.on_turn = scan.check
     place = scan.topic, partition
-    consumer.take(consumer.places(scan.deadline), {place: offset}, scan.deadline, {place: offset + 1})
+    consumer.take(consumer.partitions(scan.deadline), {place: offset}, scan.deadline, {place: offset + 1})
     for event in consumer.read():
         if isinstance(event, Delivered) and event.records and event.records[0].offset == offset:
             record = event.records[0]
@@ -182,7 +182,7 @@ def read_record(scan: TopicScan, partition: int, offset: int) -> BrowsedRecord:
 
 def _held(scan: TopicScan) -> dict[int, Range]:
     """What each partition holds. Raises OperationFailed for an unknown topic, UsageError for an unknown partition."""
-    places = Consumer(scan.cluster, [scan.topic], scan.options()).places(scan.deadline)
+    places = Consumer(scan.cluster, [scan.topic], scan.options()).partitions(scan.deadline)
     return {place[1]: found for place, found in ranges(scan.cluster, places, False, scan.deadline).items()}
 
 

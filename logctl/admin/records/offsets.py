@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import Place, offsets_request, parse_time_ms
+from logctl.client.positions import TopicPartition, offsets_request, parse_time_ms
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
@@ -66,21 +66,21 @@ class LogOffsets(NamedTuple):
 
 
 class OffsetsAndTimestamps(NamedTuple):
-    found: dict[Place, OffsetAndTimestamp]
-    failures: dict[Place, LogctlError]
+    found: dict[TopicPartition, OffsetAndTimestamp]
+    failures: dict[TopicPartition, LogctlError]
 
 
 def look_up(
-    cluster: Cluster, places: Iterable[Place], when: int, deadline: Deadline
-) -> tuple[dict[Place, LogOffsets], dict[Place, LogctlError]]:
+    cluster: Cluster, places: Iterable[TopicPartition], when: int, deadline: Deadline
+) -> tuple[dict[TopicPartition, LogOffsets], dict[TopicPartition, LogctlError]]:
     """Beginning, end, last stable offset and the spot at `when` of each partition, and why others cannot be determined.
 
     Raises NotOffered for a special time that the cluster does not know.
     """
     asked = list(places)
     _check_known(cluster, when, deadline)
-    failures: dict[Place, LogctlError] = {}
-    looks: list[dict[Place, OffsetAndTimestamp]] = []
+    failures: dict[TopicPartition, LogctlError] = {}
+    looks: list[dict[TopicPartition, OffsetAndTimestamp]] = []
     for timestamp, committed in ((EARLIEST, False), (LATEST, False), (LATEST, True), (when, False)):
         spots = spots_at(cluster, [place for place in asked if place not in failures], timestamp, committed, deadline)
         failures.update(spots.failures)
@@ -110,14 +110,14 @@ def _check_known(cluster: Cluster, when: int, deadline: Deadline) -> None:
 
 
 def spots_at(
-    cluster: Cluster, places: Iterable[Place], timestamp: int, committed: bool, deadline: Deadline
+    cluster: Cluster, places: Iterable[TopicPartition], timestamp: int, committed: bool, deadline: Deadline
 ) -> OffsetsAndTimestamps:
     """The spot at a timestamp, or at a special one, in each partition. Moved leaders are followed for a few seconds."""
     spots = OffsetsAndTimestamps({}, {})
     left = list(places)
     patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
     while left:
-        trouble: dict[Place, LogctlError] = {}
+        trouble: dict[TopicPartition, LogctlError] = {}
         grouped = cluster.by_leader(left)
         trouble.update({place: leaderless([place]) for place in grouped.pop(-1, [])})
         asked = dict.fromkeys(left, timestamp)
@@ -138,7 +138,7 @@ def spots_at(
     return spots
 
 
-def _take(response: Any, spots: OffsetsAndTimestamps, trouble: dict[Place, LogctlError]) -> None:
+def _take(response: Any, spots: OffsetsAndTimestamps, trouble: dict[TopicPartition, LogctlError]) -> None:
     for topic in response.topics:
         for entry in topic.partitions:
             place = topic.name, entry.partition_index
@@ -149,10 +149,10 @@ def _take(response: Any, spots: OffsetsAndTimestamps, trouble: dict[Place, Logct
             (trouble if retriable else spots.failures)[place] = refusal(name_of(place), entry.error_code)
 
 
-def name_of(place: Place) -> str:
+def name_of(place: TopicPartition) -> str:
     return f"partition {place[1]} of {place[0]}"
 
 
-def by_name(failures: Mapping[Place, LogctlError]) -> dict[str, LogctlError]:
+def by_name(failures: Mapping[TopicPartition, LogctlError]) -> dict[str, LogctlError]:
     """Failures as a listing wants them."""
     return {f"{topic}-{number}": error for (topic, number), error in failures.items()}

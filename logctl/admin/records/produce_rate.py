@@ -16,7 +16,7 @@ from typing import Final, NamedTuple
 
 from logctl.admin.records.offsets import LATEST, spots_at
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 
 BUSIEST: Final = 1000
@@ -44,8 +44,8 @@ class ProduceMeter:
     def __init__(self, busiest: int = BUSIEST, clock: Callable[[], float] = time.monotonic) -> None:
         self._busiest = busiest
         self._clock = clock
-        self._ends: dict[Place, tuple[float, int]] = {}
-        self._rates: dict[Place, float] = {}
+        self._ends: dict[TopicPartition, tuple[float, int]] = {}
+        self._rates: dict[TopicPartition, float] = {}
         self._trend: deque[float] = deque(maxlen=_LOOKS_KEPT)
         self._looks = self._whole_looks = 0
         self._whole_s = self._looked_s = 0.0
@@ -64,11 +64,11 @@ class ProduceMeter:
         self.take({place: spot.offset for place, spot in spots.found.items()}, whole=whole)
         return self.rate(partial=len(asked) < len(led))
 
-    def take(self, ends: dict[Place, int], *, whole: bool) -> None:
+    def take(self, ends: dict[TopicPartition, int], *, whole: bool) -> None:
         """Note the ends that were found; `whole`: partitions that are not among them are gone."""
         now_s = self._looked_s = self._clock()
         self._looks += 1
-        rates: dict[Place, float] = {}
+        rates: dict[TopicPartition, float] = {}
         for place, end in ends.items():
             before_s, before = self._ends.get(place, (now_s, end))
             if now_s > before_s:
@@ -92,5 +92,5 @@ class ProduceMeter:
         total = sum(by_topic.values()) if self._looks > 1 else None
         return ProduceRate(by_topic, total, tuple(self._trend), partial)
 
-    def _growing(self) -> list[Place]:
+    def _growing(self) -> list[TopicPartition]:
         return sorted(self._rates, key=self._rates.__getitem__, reverse=True)[: self._busiest]

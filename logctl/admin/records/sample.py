@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire import errors
@@ -49,8 +49,8 @@ class SampledRecords(NamedTuple):
 class SampledPartitions(NamedTuple):
     """By place, and why the others are missing."""
 
-    found: dict[Place, SampledRecords]
-    failures: dict[Place, LogctlError]
+    found: dict[TopicPartition, SampledRecords]
+    failures: dict[TopicPartition, LogctlError]
 
 
 class _Open:
@@ -67,11 +67,11 @@ class _Open:
         return len(self.records) >= self.span.limit or self.reached >= self.span.end
 
 
-def glance(cluster: Cluster, wanted: Mapping[Place, Span], deadline: Deadline) -> SampledPartitions:
+def glance(cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: Deadline) -> SampledPartitions:
     """Look at every span; leaders must be known to `cluster`, those that moved are found again."""
     pending = {place: _Open(span) for place, span in wanted.items()}
     seen = SampledPartitions({}, {})
-    trouble: dict[Place, LogctlError] = {}
+    trouble: dict[TopicPartition, LogctlError] = {}
     patience, backoff = deadline.at_most(_PATIENCE_S), Backoff()
     while True:
         for place in [place for place, one in pending.items() if one.done]:
@@ -96,10 +96,10 @@ def glance(cluster: Cluster, wanted: Mapping[Place, Span], deadline: Deadline) -
 
 
 def _round(
-    cluster: Cluster, pending: dict[Place, _Open], seen: SampledPartitions, deadline: Deadline
-) -> dict[Place, LogctlError]:
+    cluster: Cluster, pending: dict[TopicPartition, _Open], seen: SampledPartitions, deadline: Deadline
+) -> dict[TopicPartition, LogctlError]:
     """Ask each leader once; answers what went wrong and may go right in a moment."""
-    trouble: dict[Place, LogctlError] = {}
+    trouble: dict[TopicPartition, LogctlError] = {}
     grouped = cluster.by_leader(pending)
     for place in grouped.pop(-1, []):
         trouble[place] = leaderless([place])
@@ -115,7 +115,7 @@ def _round(
     return trouble
 
 
-def _request(cluster: Cluster, places: list[Place], pending: Mapping[Place, _Open]) -> Any:
+def _request(cluster: Cluster, places: list[TopicPartition], pending: Mapping[TopicPartition, _Open]) -> Any:
     from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 
     topics: dict[str, list[Any]] = {}
@@ -138,9 +138,9 @@ def _request(cluster: Cluster, places: list[Place], pending: Mapping[Place, _Ope
 def _take(
     cluster: Cluster,
     response: Any,
-    pending: dict[Place, _Open],
+    pending: dict[TopicPartition, _Open],
     seen: SampledPartitions,
-    trouble: dict[Place, LogctlError],
+    trouble: dict[TopicPartition, LogctlError],
 ) -> None:
     names = {topic_id: name for name, topic_id in cluster.topic_ids.items()}
     for topic in response.responses:
@@ -189,5 +189,5 @@ def _within(batch: memoryview, one: _Open) -> Iterable[Record]:
             yield record
 
 
-def _where(place: Place) -> str:
+def _where(place: TopicPartition) -> str:
     return f"partition {place[1]} of {place[0]}"

@@ -29,7 +29,7 @@ from logctl.admin.listings.units import size_text
 from logctl.admin.topics.logdirs import leader_sizes
 from logctl.client.configs import Entity, describe_each, describe_settings
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import Declined, LogctlError, OperationFailed
 
@@ -116,7 +116,7 @@ def _edits(settings: Mapping[str, TopicSettings]) -> dict[str, Any]:
 
 
 def _trigger(
-    cluster: Cluster, partitions: Sequence[Place], before: Mapping[str, TopicSettings], deadline: Deadline
+    cluster: Cluster, partitions: Sequence[TopicPartition], before: Mapping[str, TopicSettings], deadline: Deadline
 ) -> Generator[Event, None, Outcomes]:
     cluster.refresh(deadline, list(before))
     backoff_s = _backoff_s(cluster, deadline)
@@ -149,13 +149,13 @@ def _backoff_s(cluster: Cluster, deadline: Deadline) -> float:
 class LogSizes:
     """The sizes of partitions at their leaders during a compaction, in bytes."""
 
-    def __init__(self, first: Mapping[Place, int]) -> None:
+    def __init__(self, first: Mapping[TopicPartition, int]) -> None:
         self.first = first
         self.last = dict(first)
-        self.grown: set[Place] = set()
-        self.shrunk: set[Place] = set()
+        self.grown: set[TopicPartition] = set()
+        self.shrunk: set[TopicPartition] = set()
 
-    def update(self, sizes: Mapping[Place, int]) -> bool:
+    def update(self, sizes: Mapping[TopicPartition, int]) -> bool:
         """Take new sizes; returns whether they show progress of the cleaner."""
         smaller = {partition for partition, size in sizes.items() if size < self.last.get(partition, size)}
         progress = smaller - (self.shrunk & self.grown)
@@ -178,7 +178,7 @@ class LogSizes:
 
 
 def _wait_for_cleaner(
-    cluster: Cluster, partitions: Sequence[Place], sizes: LogSizes, backoff_s: float, deadline: Deadline
+    cluster: Cluster, partitions: Sequence[TopicPartition], sizes: LogSizes, backoff_s: float, deadline: Deadline
 ) -> Iterator[Event]:
     """Wait until two rounds of the cleaner, or the timeout, have passed without progress."""
     rounds_s = 2 * backoff_s + 1

@@ -35,7 +35,7 @@ from logctl.admin.wording import counted
 from logctl.client.configs import Config, Entity, describe_each
 from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
@@ -53,7 +53,7 @@ _TRIGGER: Final = "compaction.trigger"
 class CompactedReplica(NamedTuple):
     """A replica of a compacted partition. None: the broker does not report it. `state` in a few words."""
 
-    place: Place
+    place: TopicPartition
     broker: int
     is_leader: bool
     state: str
@@ -150,7 +150,7 @@ def _reported(cluster: Cluster, names: Sequence[str] | None, deadline: Deadline)
     return CompactionStatus(sorted(replicas), failures, is_exact=True)
 
 
-def _replica(cluster: Cluster, node: int, place: Place, entry: Any) -> CompactedReplica:
+def _replica(cluster: Cluster, node: int, place: TopicPartition, entry: Any) -> CompactedReplica:
     leader = cluster.leaders.get(place)
     return CompactedReplica(
         place,
@@ -244,7 +244,7 @@ def _own(config: Config | None) -> str | None:
 class TriggerCompaction(NamedTuple):
     """`settings`: what the topics have of their own, by topic and name. `left_open`: their killed triggers."""
 
-    places: tuple[Place, ...]
+    places: tuple[TopicPartition, ...]
     settings: Mapping[str, Mapping[str, str | None]]
     waits: bool
     has_request: bool
@@ -294,7 +294,7 @@ def trigger(
 
 
 def _trigger(
-    cluster: Cluster, places: Sequence[Place], waits: bool, deadline: Deadline
+    cluster: Cluster, places: Sequence[TopicPartition], waits: bool, deadline: Deadline
 ) -> Generator[Event, None, Outcomes]:
     from logctl.wire.messages.compact_partitions import CompactPartitionsRequest, CompactPartitionsTopic
 
@@ -306,7 +306,7 @@ def _trigger(
     sizes = LogSizes(leader_sizes(cluster, places, deadline) if waits else {})
     gathered = cluster.scatter(dict.fromkeys(sorted(cluster.brokers), request), deadline)
     outcomes = ExplainedOutcomes(map(compaction_of, by_topic))
-    ends: dict[tuple[Place, int], int] = {}
+    ends: dict[tuple[TopicPartition, int], int] = {}
     for node, response in gathered.answers.items():
         for topic in response.topics:
             for entry in topic.partitions:
@@ -329,7 +329,7 @@ def _trigger(
 
 def _until_clean(
     cluster: Cluster,
-    ends: dict[tuple[Place, int], int],
+    ends: dict[tuple[TopicPartition, int], int],
     outcomes: dict[Resource, LogctlError | None],
     deadline: Deadline,
 ) -> Iterator[Event]:

@@ -29,10 +29,10 @@ from logctl.client.link import NotOffered
 from logctl.client.names import unknown_topics
 from logctl.client.positions import (
     END,
-    Place,
     Position,
     PositionKind,
     Range,
+    TopicPartition,
     list_offsets,
     parse_time_ms,
     resolve,
@@ -57,7 +57,7 @@ _EARLIEST: Final = -2
 class Trim(NamedTuple):
     """Delete every record before the offset named, in each of these partitions."""
 
-    cuts: Mapping[Place, int]
+    cuts: Mapping[TopicPartition, int]
 
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
@@ -73,7 +73,7 @@ class Trim(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
         title = f"trim {_named(list(self.cuts))}"
-        cuts: dict[Place, tuple[int, Mapping[str, Any]]] = {}
+        cuts: dict[TopicPartition, tuple[int, Mapping[str, Any]]] = {}
         so: list[str] = []
         for place, offset in self.cuts.items():
             state = _state(snapshot, place)
@@ -96,24 +96,24 @@ class Trim(NamedTuple):
         )
 
 
-def _emptied(places: list[Place]) -> tuple[str, ...]:
+def _emptied(places: list[TopicPartition]) -> tuple[str, ...]:
     if len(places) > _NAMED_AT_MOST:
         return (f"every record of {len(places)} partitions will be deleted",)
     return tuple(f"every record of {place_text(place)} will be deleted" for place in places)
 
 
-def _log(place: Place) -> Resource:
+def _log(place: TopicPartition) -> Resource:
     return Resource("log", place_text(place))
 
 
-def _named(places: list[Place]) -> str:
+def _named(places: list[TopicPartition]) -> str:
     topics = list(dict.fromkeys(topic for topic, _ in places))
     if len(topics) > 1:
         return f"{len(topics)} topics"
     return place_text(places[0]) if len(places) == 1 else f"{len(places)} partitions of topic {topics[0]}"
 
 
-def _state(snapshot: Snapshot, place: Place) -> Mapping[str, Any]:
+def _state(snapshot: Snapshot, place: TopicPartition) -> Mapping[str, Any]:
     failure = snapshot.failures.get(place_text(place))
     if failure is not None:
         raise failure
@@ -126,14 +126,14 @@ def _state(snapshot: Snapshot, place: Place) -> Mapping[str, Any]:
     return state
 
 
-def _beyond(place: Place, offset: int, state: Mapping[str, Any]) -> OperationFailed:
+def _beyond(place: TopicPartition, offset: int, state: Mapping[str, Any]) -> OperationFailed:
     return OperationFailed(
         f"{place_text(place)} ends at offset {state['end']}, so it cannot be trimmed to offset {offset}",
         "give a lower offset, or select only the partitions that reach the offset, as in TOPIC:0,2",
     )
 
 
-def _step(topic: str, cuts: Mapping[Place, tuple[int, Mapping[str, Any]]]) -> Step:
+def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]]]) -> Step:
     mine = {place: cut for place, cut in cuts.items() if place[0] == topic}
     records = sum(offset - state["start"] for offset, state in mine.values())
     sizes = [_share(offset, state) for offset, state in mine.values()]
@@ -175,7 +175,7 @@ class TrimBefore(NamedTuple):
 class TrimAsListed(NamedTuple):
     """Delete every record before the offset listed for each partition; -1 is the end as it is now."""
 
-    cuts: Mapping[Place, int]
+    cuts: Mapping[TopicPartition, int]
 
     def check(self) -> None: ...
 
@@ -204,9 +204,9 @@ def trim_before(cluster: Cluster, wanted: Wanted, cut: Position, deadline: Deadl
     return Trim(resolve(cluster, cut, held, False, deadline))
 
 
-def _places(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> list[Place]:
+def _places(cluster: Cluster, wanted: Wanted, deadline: Deadline) -> list[TopicPartition]:
     found = {topic.name: topic for topic in cluster.refresh(deadline, wanted).topics}
-    places: list[Place] = []
+    places: list[TopicPartition] = []
     for name, numbers in wanted.items():
         topic = found[name]
         if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
@@ -245,7 +245,7 @@ def cut_of(offset: int | None, before: str | None) -> Position:
 _FORM: Final = '{"partitions": [{"topic": "orders", "partition": 0, "offset": 42}], "version": 1}'
 
 
-def read_cuts(text: str, path: str) -> dict[Place, int]:
+def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
     """The offsets in a file as kafka-delete-records takes it: {"partitions": [{"topic", "partition", "offset"}],
     "version": 1}; -1 for the end. Raises UsageError that names the file and the line or the entry."""
     document, entries = read_partition_file(text, path, _FORM)
@@ -274,7 +274,7 @@ def observe_logs(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -
     return ObservedStates(states, failures)
 
 
-def _unreadable(found: Iterable[Any], places: Iterable[Place]) -> dict[str, LogctlError]:
+def _unreadable(found: Iterable[Any], places: Iterable[TopicPartition]) -> dict[str, LogctlError]:
     """Partitions without a leader, without waiting for one."""
     failures: dict[str, LogctlError] = {}
     topics = {topic.name: topic for topic in found}
@@ -288,7 +288,7 @@ def _unreadable(found: Iterable[Any], places: Iterable[Place]) -> dict[str, Logc
     return failures
 
 
-def _sizes(cluster: Cluster, places: Iterable[Place], deadline: Deadline) -> dict[Place, int]:
+def _sizes(cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline) -> dict[TopicPartition, int]:
     try:
         return leader_sizes(cluster, places, deadline)
     except NotOffered:
@@ -323,7 +323,7 @@ def trim(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry
         cluster.refresh(deadline, dict.fromkeys(topic for topic, _ in moved))
 
 
-def _request(places: list[Place], cuts: Mapping[Place, int], deadline: Deadline) -> Message:
+def _request(places: list[TopicPartition], cuts: Mapping[TopicPartition, int], deadline: Deadline) -> Message:
     from logctl.wire.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 
     topics: dict[str, list[DeleteRecordsPartition]] = {}
@@ -339,10 +339,10 @@ _MOVED: Final = frozenset((errors.NOT_LEADER_OR_FOLLOWER, errors.LEADER_NOT_AVAI
 
 
 def _take(
-    gathered: Gathered, grouped: Mapping[int, list[Place]], outcomes: dict[Resource, LogctlError | None]
-) -> list[Place]:
+    gathered: Gathered, grouped: Mapping[int, list[TopicPartition]], outcomes: dict[Resource, LogctlError | None]
+) -> list[TopicPartition]:
     """Write down what became of each partition; answers those that have moved to another leader."""
-    moved: list[Place] = []
+    moved: list[TopicPartition] = []
     for response in gathered.answers.values():
         for topic in response.topics:
             for entry in topic.partitions:
@@ -358,7 +358,7 @@ def _take(
     return moved
 
 
-def _outcome(place: Place, code: int) -> LogctlError | None:
+def _outcome(place: TopicPartition, code: int) -> LogctlError | None:
     if code == errors.NONE or code == errors.REQUEST_TIMED_OUT:
         return None
     hint = ""
@@ -367,7 +367,7 @@ def _outcome(place: Place, code: int) -> LogctlError | None:
     return refusal(f"cannot trim {place_text(place)}", code, hint=hint)
 
 
-def _no_leader(place: Place) -> LogctlError:
+def _no_leader(place: TopicPartition) -> LogctlError:
     return OperationFailed(
         f"{place_text(place)} has no leader", "run `logctl partition list --offline` to find the brokers to start"
     )

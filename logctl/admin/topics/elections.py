@@ -19,7 +19,7 @@ from logctl.admin.topics.partition_files import read_partition_file
 from logctl.admin.topics.partitions import parse_place, place_text
 from logctl.client.deadline import Deadline
 from logctl.client.names import unknown_topics
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
@@ -79,11 +79,11 @@ class Elect(NamedTuple):
             Wants(looks=looks),
         )
 
-    def _chosen(self, snapshot: Snapshot) -> dict[Place, Partition]:
+    def _chosen(self, snapshot: Snapshot) -> dict[TopicPartition, Partition]:
         """The partitions meant. Raises OperationFailed for one that does not exist."""
         if self.places is None:
             return {(topic.name, one.number): one for topic in snapshot.topics.values() for one in topic.partitions}
-        chosen: dict[Place, Partition] = {}
+        chosen: dict[TopicPartition, Partition] = {}
         for name, numbers in self.places.items():
             if name in snapshot.failures:
                 raise snapshot.failures[name]
@@ -107,7 +107,7 @@ class Elect(NamedTuple):
             return f"its preferred leader, broker {preferred}, is offline"
         return "" if preferred in one.isr else f"its preferred leader, broker {preferred}, is not in sync"
 
-    def _already(self, fine: Mapping[Place, Partition]) -> tuple[str, ...]:
+    def _already(self, fine: Mapping[TopicPartition, Partition]) -> tuple[str, ...]:
         if not fine:
             return ("there are no partitions to elect leaders for",)
         preferred = self.kind is ElectionType.PREFERRED
@@ -117,12 +117,12 @@ class Elect(NamedTuple):
         so = "are led by their preferred replicas" if preferred else "have a leader"
         return (f"{len(fine)} partitions {so} already",)
 
-    def _change(self, place: Place, one: Partition) -> Change:
+    def _change(self, place: TopicPartition, one: Partition) -> Change:
         if self.kind is ElectionType.PREFERRED:
             return Change(_resource(place), {"leader": one.leader}, {"leader": one.replicas[0]})
         return Change(_resource(place), {"has_leader": False}, {"has_leader": True})
 
-    def _step(self, places: list[Place]) -> Step:
+    def _step(self, places: list[TopicPartition]) -> Step:
         unclean = self.kind is ElectionType.UNCLEAN
         change = "any live replica the leader" if unclean else "the preferred replica the leader"
         sentence = f"make {change} of {_listed(places)}" + (
@@ -132,17 +132,17 @@ class Elect(NamedTuple):
         risk = Risk.DESTRUCTIVE if unclean else Risk.SAFE
         return Step("partition.elect", sentence, arguments, risk, tuple(_resource(place) for place in places))
 
-    def _warnings(self, places: list[Place]) -> tuple[str, ...]:
+    def _warnings(self, places: list[TopicPartition]) -> tuple[str, ...]:
         if self.kind is ElectionType.PREFERRED:
             return ()
         return (f"acknowledged records can be lost permanently if the new leader lacks them, in {_listed(places)}",)
 
 
-def _resource(place: Place) -> Resource:
+def _resource(place: TopicPartition) -> Resource:
     return Resource("partition", place_text(place))
 
 
-def _listed(places: list[Place]) -> str:
+def _listed(places: list[TopicPartition]) -> str:
     names = ", ".join(place_text(place) for place in places[:_NAMED_AT_MOST])
     if len(places) == 1:
         return f"partition {names}"
@@ -150,7 +150,7 @@ def _listed(places: list[Place]) -> str:
     return f"{len(places)} partitions: {names}{more}"
 
 
-def _of_topic(topic: Topic, numbers: tuple[int, ...] | None) -> dict[Place, Partition]:
+def _of_topic(topic: Topic, numbers: tuple[int, ...] | None) -> dict[TopicPartition, Partition]:
     there = {one.number: one for one in topic.partitions}
     for number in numbers or ():
         if number not in there:

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.connections import Gathered
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
@@ -65,7 +65,7 @@ class BrokerLogDir(NamedTuple):
         """Kafka's name of what is wrong with it."""
         return None if self.failure is None else self.failure.kafka_name
 
-    def offset_lag(self, place: Place) -> int:
+    def offset_lag(self, place: TopicPartition) -> int:
         """How many records the replicas of a partition in it lack together."""
         topic, number = place
         return sum(one.offset_lag for one in self.replicas if one.partition == number and one.topic == topic)
@@ -183,7 +183,7 @@ def _known(size_bytes: int) -> int | None:
     return size_bytes if size_bytes >= 0 else None
 
 
-def leader_sizes(cluster: Cluster, places: Iterable[Place], deadline: Deadline) -> dict[Place, int]:
+def leader_sizes(cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline) -> dict[TopicPartition, int]:
     """How large the log of each partition is at its leader, in bytes; unknown ones are left out, since
     this is for estimates."""
     requests: dict[int, Message] = {}

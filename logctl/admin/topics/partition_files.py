@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.errors import UsageError
 from logctl.files.json_text import parse
 
@@ -15,7 +15,7 @@ from logctl.files.json_text import parse
 class Entry(NamedTuple):
     """One entry of the file. `where` is how a complaint about it begins; `fields` are all of its fields."""
 
-    place: Place
+    place: TopicPartition
     where: str
     fields: Mapping[str, Any]
 
@@ -34,7 +34,7 @@ def read_partition_file(text: str, path: str, form: str) -> PartitionFile:
     listed = document.get("partitions") if isinstance(document, dict) else None
     if not isinstance(listed, list):
         raise UsageError(f"{path}: an object with a list `partitions` was expected", form)
-    entries: dict[Place, Entry] = {}
+    entries: dict[TopicPartition, Entry] = {}
     for index, fields in enumerate(listed):
         where = f"{path}, partitions[{index}]"
         place = _place_in(fields, where, form)
@@ -44,7 +44,7 @@ def read_partition_file(text: str, path: str, form: str) -> PartitionFile:
     return PartitionFile(document, list(entries.values()))
 
 
-def _place_in(fields: Any, where: str, form: str) -> Place:
+def _place_in(fields: Any, where: str, form: str) -> TopicPartition:
     if not isinstance(fields, dict):
         raise UsageError(f"{where}: an object was expected", form)
     if not isinstance(fields.get("topic"), str):

@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.client.deadline import Deadline
 from logctl.client.link import NotOffered
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import AccessDenied, UsageError
 from logctl.wire import errors
@@ -32,11 +32,11 @@ class PartitionReassignment(NamedTuple):
 
 STILL: Final = PartitionReassignment()
 
-Moves = Mapping[Place, PartitionReassignment]
+Moves = Mapping[TopicPartition, PartitionReassignment]
 """The partitions that are moving."""
 
 
-def moves(cluster: Cluster, deadline: Deadline) -> dict[Place, PartitionReassignment] | None:
+def moves(cluster: Cluster, deadline: Deadline) -> dict[TopicPartition, PartitionReassignment] | None:
     """Every partition that is moving (ListPartitionReassignments); None if the cluster does not report it, or not to
     this client."""
     from logctl.wire.messages.list_partition_reassignments import ListPartitionReassignmentsRequest
@@ -160,12 +160,12 @@ def faults(seen: ObservedPartition) -> tuple[str, ...]:
 # -- naming ----------------------------------------------------------------------------------------------------------
 
 
-def place_text(place: Place) -> str:
+def place_text(place: TopicPartition) -> str:
     """'orders:3': no topic's name holds a colon."""
     return f"{place[0]}:{place[1]}"
 
 
-def parse_place(text: str) -> Place:
+def parse_place(text: str) -> TopicPartition:
     """The partition that `place_text` wrote. Raises UsageError."""
     [(topic, numbers)] = parse_places([text]).items()
     if numbers is None or len(numbers) != 1:

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from logctl.client.deadline import Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 
@@ -26,7 +26,9 @@ class OpenTransaction(NamedTuple):
         return f"transaction {self.transactional_id}"
 
 
-def oldest_open(cluster: Cluster, places: Iterable[Place], deadline: Deadline) -> dict[Place, OpenTransaction]:
+def oldest_open(
+    cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline
+) -> dict[TopicPartition, OpenTransaction]:
     """The transaction that each partition waits for; nothing if the cluster does not report it, or not to this
     client."""
     from logctl.admin.transactions.producers import producers_of

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.transactions.states import TransactionDescription, Wanted, describe_transactions, list_transactions
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.errors import LogctlError
 from logctl.wire import errors
@@ -25,7 +25,7 @@ _PATIENCE_S: Final = 5.0
 class ProducerState(NamedTuple):
     """One producer in one partition; -1 stands for unknown or none. `start_offset`: of its open transaction."""
 
-    place: Place
+    place: TopicPartition
     producer_id: int
     producer_epoch: int
     last_sequence: int
@@ -40,11 +40,11 @@ class ProducerState(NamedTuple):
 
 class Producers(NamedTuple):
     states: list[ProducerState]
-    failures: dict[Place, LogctlError]
+    failures: dict[TopicPartition, LogctlError]
 
 
 def producers_of(
-    cluster: Cluster, places: Iterable[Place], deadline: Deadline, broker: int | None = None
+    cluster: Cluster, places: Iterable[TopicPartition], deadline: Deadline, broker: int | None = None
 ) -> Producers:
     """The producers in the state of the partitions' leaders, or in that of `broker`, a replica of all of them.
 
@@ -56,7 +56,7 @@ def producers_of(
     backoff, patience = Backoff(), deadline.at_most(_PATIENCE_S)
     while left:
         grouped = cluster.by_leader(left) if broker is None else {broker: left}
-        trouble: dict[Place, LogctlError] = {place: leaderless([place]) for place in grouped.pop(-1, [])}
+        trouble: dict[TopicPartition, LogctlError] = {place: leaderless([place]) for place in grouped.pop(-1, [])}
         gathered = cluster.scatter({node: _request(some) for node, some in grouped.items()}, deadline)
         for node, error in gathered.missing.items():
             found.failures.update(dict.fromkeys(grouped[node], error))
@@ -74,7 +74,7 @@ def producers_of(
     return found
 
 
-def _request(places: Iterable[Place]) -> Any:
+def _request(places: Iterable[TopicPartition]) -> Any:
     from logctl.wire.messages.describe_producers import DescribeProducersRequest, TopicRequest
 
     topics: dict[str, list[int]] = {}
@@ -85,7 +85,7 @@ def _request(places: Iterable[Place]) -> Any:
     )
 
 
-def _take(answer: Any, found: Producers, trouble: dict[Place, LogctlError]) -> None:
+def _take(answer: Any, found: Producers, trouble: dict[TopicPartition, LogctlError]) -> None:
     for topic in answer.topics:
         for entry in topic.partitions:
             place = topic.name, entry.partition_index
@@ -122,7 +122,12 @@ class FoundHanging(NamedTuple):
 
 
 def find_hanging(
-    cluster: Cluster, places: Iterable[Place], now_ms: int, older_than_ms: int, deadline: Deadline, broker: int | None
+    cluster: Cluster,
+    places: Iterable[TopicPartition],
+    now_ms: int,
+    older_than_ms: int,
+    deadline: Deadline,
+    broker: int | None,
 ) -> FoundHanging:
     """The hanging transactions of the partitions. Where a coordinator cannot be asked, what it may know of is left out
     and the reason is given: nothing is called hanging without having asked. Raises NotOffered."""
@@ -175,6 +180,6 @@ def hanging_among(states: Iterable[ProducerState], known: Mapping[int, Transacti
     return found
 
 
-def holds(transaction: TransactionDescription, place: Place) -> bool:
+def holds(transaction: TransactionDescription, place: TopicPartition) -> bool:
     """Will the coordinator write a marker into that partition when the transaction ends?"""
     return transaction.is_open and place in transaction.places

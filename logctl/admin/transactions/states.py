@@ -19,7 +19,7 @@ from logctl.client.coordinator_faults import (
 from logctl.client.coordinators import newest
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.link import Address
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, ClusterBroker, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
@@ -78,7 +78,7 @@ class TransactionDescription(NamedTuple):
     state: str
     timeout_ms: int
     start_ms: int
-    places: tuple[Place, ...]
+    places: tuple[TopicPartition, ...]
 
     @property
     def is_open(self) -> bool:

@@ -23,7 +23,7 @@ from logctl.admin.transactions.states import describe_transactions, find_coordin
 from logctl.client.capabilities import need
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import check_name
-from logctl.client.positions import Place
+from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed, UsageError
 from logctl.wire import errors
@@ -34,7 +34,7 @@ _OPEN_NAME: Final = re.compile(r"(.+)-(\d+)@(\d+)")
 # -- one that hangs in a partition -----------------------------------------------------------------------------------
 
 
-def open_name(place: Place, start_offset: int) -> str:
+def open_name(place: TopicPartition, start_offset: int) -> str:
     return f"{place[0]}-{place[1]}@{start_offset}"
 
 
@@ -115,7 +115,7 @@ def observe_open(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -
     return seen
 
 
-def _place_in(name: str) -> tuple[Place, int]:
+def _place_in(name: str) -> tuple[TopicPartition, int]:
     found = _OPEN_NAME.fullmatch(name)
     if found is None:
         raise UsageError(
@@ -152,7 +152,7 @@ def abort(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dr
 
 
 def write_abort_marker(
-    cluster: Cluster, place: Place, producer: Mapping[str, Any], deadline: Deadline
+    cluster: Cluster, place: TopicPartition, producer: Mapping[str, Any], deadline: Deadline
 ) -> LogctlError | None:
     """Have the leader of a partition write the abort marker of a producer; None when it did."""
     from logctl.wire.messages.write_txn_markers import (

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import State
     from logctl.admin.contexts.session import Session
     from logctl.admin.groups.reset import ResetGroups
-    from logctl.client.positions import Place
+    from logctl.client.positions import TopicPartition
 
 _NO_ACTION: Final = (
     "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require "
@@ -52,7 +52,7 @@ def _names(session: Session, given: GivenOptions) -> tuple[str, ...]:
 
 def _reset(session: Session, given: GivenOptions) -> None:
     _check_reset(given)
-    moved: dict[str, dict[Place, int]] = {}
+    moved: dict[str, dict[TopicPartition, int]] = {}
     for name in _names(session, given):
         state = _state_of(session, name)
         if _is_live(state):
@@ -145,7 +145,7 @@ def _arguments(given: GivenOptions, name: str) -> Mapping[str, Any]:
     }
 
 
-def _print(moved: Mapping[str, Mapping[Place, int]]) -> None:
+def _print(moved: Mapping[str, Mapping[TopicPartition, int]]) -> None:
     topics = [topic for offsets in moved.values() for topic, _ in offsets]
     widths = max([15, *map(len, moved)]), max([15, *map(len, topics)]), 10
     print("\n" + row(widths, ("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")))
@@ -154,7 +154,7 @@ def _print(moved: Mapping[str, Mapping[Place, int]]) -> None:
             print(row(widths, (name, topic, number, offset)))
 
 
-def _export(moved: Mapping[str, Mapping[Place, int]]) -> None:
+def _export(moved: Mapping[str, Mapping[TopicPartition, int]]) -> None:
     """The group stands in the lines only where there are several."""
     for name, offsets in moved.items():
         for (topic, number), offset in sorted(offsets.items()):

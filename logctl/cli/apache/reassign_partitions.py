@@ -16,7 +16,7 @@ from logctl.errors import LogctlError, UsageError
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.moves.reassignments import TargetReplicas
-    from logctl.client.positions import Place
+    from logctl.client.positions import TopicPartition
 
 PURPOSE = "This tool helps to move topic partitions between replicas."
 OPTIONS = """
@@ -98,7 +98,7 @@ def _targets(given: GivenOptions) -> tuple[TargetReplicas, ...]:
         raise ScriptFailure(wrong.message, "org.apache.kafka.tools.AdminOperationException") from None
 
 
-def _dashed(place: Place) -> str:
+def _dashed(place: TopicPartition) -> str:
     return f"{place[0]}-{place[1]}"
 
 
@@ -114,7 +114,7 @@ def _generate(session: Session, given: GivenOptions) -> None:
     if missing:
         raise _no_topic(missing[0])
     racks = _racks(session, given)
-    proposed: dict[Place, tuple[int, ...]] = {}
+    proposed: dict[TopicPartition, tuple[int, ...]] = {}
     for name in names:
         places = sorted(place for place in current if place[0] == name)
         proposed.update(zip(places, spread(len(places), len(current[places[0]]), racks), strict=True))
@@ -163,14 +163,16 @@ def _no_topic(name: str) -> ScriptFailure:
     return ScriptFailure(f"{java}: Topic {name} not found.", java)
 
 
-def _replicas(session: Session, names: Iterable[str]) -> dict[Place, tuple[int, ...]]:
+def _replicas(session: Session, names: Iterable[str]) -> dict[TopicPartition, tuple[int, ...]]:
     """Of every partition of these topics, in order."""
     seen = session.cluster.refresh(session.deadline, dict.fromkeys(names)).topics
     found = {(topic.name, one.partition_index): tuple(one.replica_nodes) for topic in seen for one in topic.partitions}
     return dict(sorted(found.items()))
 
 
-def _directories(session: Session, placed: Mapping[Place, Sequence[int]]) -> dict[tuple[Place, int], str]:
+def _directories(
+    session: Session, placed: Mapping[TopicPartition, Sequence[int]]
+) -> dict[tuple[TopicPartition, int], str]:
     """The log directory of each replica; brokers that do not report it are left out."""
     from logctl.admin.topics.logdirs import describe_log_dirs
 
@@ -184,7 +186,9 @@ def _directories(session: Session, placed: Mapping[Place, Sequence[int]]) -> dic
     return {((one.topic, one.partition), log_dir.broker): log_dir.path for log_dir, one in found.replicas()}
 
 
-def _document(placed: Mapping[Place, Sequence[int]], directories: Mapping[tuple[Place, int], str]) -> str:
+def _document(
+    placed: Mapping[TopicPartition, Sequence[int]], directories: Mapping[tuple[TopicPartition, int], str]
+) -> str:
     partitions = [
         {
             "topic": place[0],
@@ -251,11 +255,11 @@ def _rate(given: GivenOptions, name: str) -> int | None:
     return None if rate is None or rate < 0 else rate
 
 
-def _joined(partitions: Iterable[Place]) -> str:
+def _joined(partitions: Iterable[TopicPartition]) -> str:
     return ",".join(map(_dashed, sorted(partitions)))
 
 
-def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | None) -> dict[Place, str]:
+def _begin(session: Session, targets: Sequence[TargetReplicas], throttle: int | None) -> dict[TopicPartition, str]:
     """Returns the cluster's reason for each partition that it refused. Apache's script has no gates, and one wave."""
     from logctl.admin.moves.limits import GATES, pace_of
     from logctl.admin.moves.move_partitions import MovePartitions
@@ -314,7 +318,7 @@ def _cancel(session: Session, given: GivenOptions) -> None:
     if active:
         from logctl.admin.moves.cancel import CancelMoves
         from logctl.admin.moves.limits import GATES
-        from logctl.admin.moves.reassignments import by_topic
+        from logctl.client.positions import by_topic
 
         carry_out(session, CancelMoves(by_topic(active), GATES, keeps_throttles=True), "logctl partition cancel-move")
         print(f"Successfully cancelled partition reassignment{'s' * (len(active) > 1)} for: {_joined(active)}")

@@ -28,8 +28,8 @@ def start(session: Session, targets: Sequence[TargetReplicas], timeout_s: float)
     """Begin the moves once the brokers have their new replicas. Raises ScriptFailure, and a broker's refusal."""
     from logctl.admin.moves.limits import GATES
     from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs
-    from logctl.admin.moves.reassignments import by_topic
     from logctl.admin.runner import Answer, Origin, plan_change
+    from logctl.client.positions import by_topic
 
     replicas = _when_created(session, targets, Deadline(timeout_s))
     if outdated := tuple(replica for replica in replicas if replica.future and replica.current == replica.wanted):

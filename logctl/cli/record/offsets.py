@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.offsets import LogOffsets
-    from logctl.client.positions import Place
+    from logctl.client.positions import TopicPartition
 
 
 class PartitionOffsets(TypedDict):
@@ -112,7 +112,7 @@ def _numbers(partitions: Sequence[int] | None, text: str | None) -> set[int]:
         raise UsageError(f"--partitions {text}: numbers joined by ',' were expected") from None
 
 
-def _item(place: Place, offsets: LogOffsets) -> PartitionOffsets:
+def _item(place: TopicPartition, offsets: LogOffsets) -> PartitionOffsets:
     spot = offsets.wanted
     return {
         "name": f"{place[0]}-{place[1]}",

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from logctl.admin.records.verify import PartitionCheck
     from logctl.client.batch_reader import BatchReader
     from logctl.client.consumer import ConsumeOptions
-    from logctl.client.positions import Place
+    from logctl.client.positions import TopicPartition
 
 
 class FoundFinding(TypedDict):
@@ -143,7 +143,7 @@ def verify_command(
     return view._replace(code=Exit.REFUSED if wrong else Exit.DONE)
 
 
-def _verify(session: Session, reader: BatchReader) -> dict[Place, PartitionCheck]:
+def _verify(session: Session, reader: BatchReader) -> dict[TopicPartition, PartitionCheck]:
     """Read everything, and keep an account of each partition."""
     from logctl.admin.records.verify import PartitionCheck
     from logctl.client.batch_reader import Batches, PartitionUnreadable, PositionMoved
@@ -227,7 +227,7 @@ def _lines(name: str) -> Iterator[bytes]:
 # -- messages ----------------------------------------------------------------------------------------------------------
 
 
-def _tell(checks: Mapping[Place, PartitionCheck], result: SentResult | None) -> None:
+def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | None) -> None:
     for (topic, number), check in checks.items():
         for finding in check.findings:
             said = f"{topic}-{number}, offset {finding.offset}: {finding.problem}: {finding.sentence}"
@@ -250,7 +250,7 @@ def _tell(checks: Mapping[Place, PartitionCheck], result: SentResult | None) -> 
     output.note("; ".join(told))
 
 
-def _item(place: Place, check: PartitionCheck, start: int) -> VerifiedPartition:
+def _item(place: TopicPartition, check: PartitionCheck, start: int) -> VerifiedPartition:
     return {
         "name": f"{place[0]}-{place[1]}",
         "topic": place[0],

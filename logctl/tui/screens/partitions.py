@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.snapshot import Partition
     from logctl.admin.contexts.session import Session
     from logctl.admin.topics.topics import FoundTopics
-    from logctl.client.positions import Place
+    from logctl.client.positions import TopicPartition
     from logctl.tui.data.store import ReadingStore
 
 OF_BROKER: Final = "broker="
@@ -41,7 +41,7 @@ class _Partitions:
         self.broker = int(broker) if of_broker else None
         self.topic = "" if of_broker else argument
         self._context: tuple[Any, ...] = ()
-        self._known: dict[Place, tuple[Partition, Item]] = {}
+        self._known: dict[TopicPartition, tuple[Partition, Item]] = {}
 
     def __call__(self, session: Session, visible: Sequence[str]) -> ReadItems:
         if self.topic:
