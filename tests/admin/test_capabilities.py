@@ -67,7 +67,7 @@ def test_brokers_that_differ_are_named() -> None:
     metadata, elections = BY_NAME["Metadata"].key, BY_NAME["ElectLeaders"].key
     found = {one.api: one for one in offers({1: {metadata: (0, 9), elections: (0, 2)}, 2: {metadata: (1, 13)}})}
     assert found["Metadata"].versions == (1, 9)
-    assert found["Metadata"].sentence == "offers Metadata to learn brokers, topics and leaders"
+    assert found["Metadata"].sentence == "offers Metadata to list brokers, topics and leaders"
     assert found["ElectLeaders"].sentence == (
         "offers ElectLeaders to elect leaders of partitions, but not on broker 2"
     )

@@ -75,7 +75,7 @@ def test_a_json_line_may_leave_everything_out_and_hold_documents() -> None:
         (b'{"partition": true}', "partition is not a whole number"),
         (b'{"value": "?", "value_encoding": "base64"}', "value is not base64"),
         (b'{"value": "eA==", "value_encoding": "hex"}', "line 4: value is not hex"),
-        (b'{"value": "eA==", "value_encoding": "rot13"}', "value_encoding can be 'base64' or 'hex'"),
+        (b'{"value": "eA==", "value_encoding": "rot13"}', "value_encoding must be 'base64' or 'hex'"),
         (b'{"headers": [["a", "b"]]}', "a header must be an object"),
         (b'{"headers": 1}', "headers must be a list"),
         (b'{"key": "a"}', "line 4: there is no value"),

@@ -208,7 +208,7 @@ def test_a_host_that_is_not_in_the_inventory_is_refused_before_anything_is_chang
 def test_a_cluster_that_is_named_without_a_context_has_no_machines(reaching: PlaybookShell) -> None:
     path = reaching.write("  - run: [uptime]\n    hosts: one\n")
     refused = reaching("playbook", "run", path, "-b", reaching.address, "-y", code=1)
-    assert "the cluster was named without one" in refused.err
+    assert "no context is in use" in refused.err
 
 
 def test_commands_run_on_this_machine_without_an_inventory(shell: PlaybookShell) -> None:

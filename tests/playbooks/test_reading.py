@@ -93,7 +93,7 @@ def test_all_mistakes_are_found_at_once() -> None:
 def test_aliases_that_unfold_to_a_large_file_are_refused_at_once() -> None:
     levels = "".join(f"  l{n}: &l{n} [{', '.join([f'*l{n - 1}'] * 9)}]\n" for n in range(1, 60))
     [found] = faults(f"{HEAD}parameters:\n  l0: &l0 [x]\n{levels}steps: [{{tell: a}}]\n")
-    assert "YAML aliases" in found
+    assert "an alias" in found
 
 
 PARAMETERS = """parameters:

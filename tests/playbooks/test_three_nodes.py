@@ -95,6 +95,17 @@ def test_a_rolling_restart_reaches_every_node(three: ThreeNodes) -> None:
     assert done.err.count(" was restarted") == 3
 
 
+def test_a_rolling_restart_that_interrupts_writes_needs_the_parameter_blocking(three: ThreeNodes) -> None:
+    three("topic", "create", "strict", "--replication-factor", "3", "--config", "min.insync.replicas=3")
+    restart = ("rolling-restart", "-p", f"data={three.data}")
+    try:
+        assert "-p blocking=true" in three("playbook", "run", *restart, "-y", code=5).err
+        planned = three("playbook", "plan", *restart, "-p", "blocking=true")
+        assert "while node 1 restarts" in planned.out + planned.err
+    finally:
+        three("topic", "delete", "strict", "-y")
+
+
 @pytest.mark.parametrize(
     ("playbook", "given"),
     [

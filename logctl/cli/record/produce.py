@@ -27,6 +27,15 @@ if TYPE_CHECKING:
 
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.text import LineFormat, Parsed
+KeySeparator = Annotated[
+    str | None,
+    typer.Option(
+        "-K",
+        "--key-separator",
+        metavar="TEXT",
+        help="Split each line into key and value at this text; \\t is a tab.",
+    ),
+]
 
 
 @talking
@@ -37,15 +46,7 @@ def produce_command(
         list[str] | None, typer.Argument(metavar="[FILE]...", help="Input files; '-' or no file reads stdin.")
     ] = None,
     named: Annotated[str | None, typer.Option("--topic", hidden=True)] = None,
-    key_separator: Annotated[
-        str | None,
-        typer.Option(
-            "-K",
-            "--key-separator",
-            metavar="TEXT",
-            help="Split each line into key and value at this text; \\t is a tab.",
-        ),
-    ] = None,
+    key_separator: KeySeparator = None,
     key: Annotated[str | None, typer.Option("-k", "--key", help="The key of every record.")] = None,
     headers: Annotated[
         list[str] | None,
