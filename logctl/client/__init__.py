@@ -1,1 +1,1 @@
-"""The Kafka client: connections, routing of requests to brokers, and the capabilities of a cluster."""
+"""The Kafka client: connections, routing of requests to brokers, producer, consumer and group member."""

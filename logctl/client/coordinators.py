@@ -6,8 +6,8 @@ are asked for again, for a few seconds. A broker that cannot be reached fails it
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, Final, NamedTuple, TypeVar
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from logctl.client.connections import Lost
 from logctl.client.deadline import Backoff, Deadline
@@ -17,6 +17,9 @@ from logctl.errors import LogctlError, Unreachable
 from logctl.wire import errors
 from logctl.wire.api import BY_NAME
 from logctl.wire.schema import Message
+
+if TYPE_CHECKING:
+    from logctl.client.positions import TopicPartition
 
 _PATIENCE_S: Final = 5.0
 _FAILOVER_S: Final = 10.0
@@ -155,3 +158,43 @@ def _take(result: GroupResult, answers: CoordinatorAnswers, final: Sequence[int]
         answers.refused[result.group_id] = result.code
     else:
         answers.failures[result.group_id] = refusal(f"group {result.group_id}", result.code, result.message)
+
+
+def worst_code(response: Any) -> int:
+    """The first error of the response: the whole's, a topic's or a partition's."""
+    codes = [getattr(response, "error_code", errors.NONE)]
+    topics: Any = getattr(response, "responses", None) or getattr(response, "topics", ())
+    for topic in topics:
+        codes.append(getattr(topic, "error_code", errors.NONE))
+        codes += [entry.error_code for entry in getattr(topic, "partitions", ())]
+    return next((code for code in codes if code), errors.NONE)
+
+
+def commit_request(
+    cluster: Cluster, group: str, offsets: Mapping[TopicPartition, int], member_id: str = "", epoch: int = -1
+) -> Any:
+    """The request that commits the next offsets to read, of a member or, without one, of a client outside the group."""
+    from logctl.client.positions import by_topic
+    from logctl.wire.messages.offset_commit import (
+        OffsetCommitRequest,
+        OffsetCommitRequestPartition,
+        OffsetCommitRequestTopic,
+    )
+
+    ids = cluster.topic_ids
+    topics = [
+        OffsetCommitRequestTopic(
+            name=topic,
+            topic_id=ids.get(topic, bytes(16)),
+            partitions=[
+                OffsetCommitRequestPartition(
+                    partition_index=number, committed_offset=offsets[topic, number], committed_metadata=""
+                )
+                for number in numbers
+            ],
+        )
+        for topic, numbers in by_topic(offsets).items()
+    ]
+    return OffsetCommitRequest(
+        group_id=group, generation_id_or_member_epoch=epoch, member_id=member_id, topics=topics
+    )

@@ -14,7 +14,7 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, State
 from logctl.admin.groups.groups import describe
 from logctl.admin.groups.kinds import SHARE, Group
 from logctl.admin.groups.lag import positions_of
-from logctl.client.coordinators import Coordinators, GroupResult
+from logctl.client.coordinators import Coordinators, GroupResult, commit_request, worst_code
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster, refusal
@@ -139,50 +139,11 @@ def _ask(coordinators: Coordinators, group: str, request: Any, deadline: Deadlin
     return _lost_or(answers.failures.get(group))
 
 
-def worst_code(response: Any) -> int:
-    """The first error of the response: the whole's, a topic's or a partition's."""
-    codes = [getattr(response, "error_code", errors.NONE)]
-    topics: Any = getattr(response, "responses", None) or getattr(response, "topics", ())
-    for topic in topics:
-        codes.append(getattr(topic, "error_code", errors.NONE))
-        codes += [entry.error_code for entry in getattr(topic, "partitions", ())]
-    return next((code for code in codes if code), errors.NONE)
-
-
 def _commit(
     coordinators: Coordinators, group: str, offsets: Mapping[TopicPartition, int], deadline: Deadline
 ) -> LogctlError | None:
     """Commit without being a member, which the coordinator allows while the group is empty."""
     return _ask(coordinators, group, commit_request(coordinators.cluster, group, offsets), deadline)
-
-
-def commit_request(
-    cluster: Cluster, group: str, offsets: Mapping[TopicPartition, int], member_id: str = "", epoch: int = -1
-) -> Any:
-    """The request that commits the next offsets to read, of a member or, without one, of a client outside the group."""
-    from logctl.wire.messages.offset_commit import (
-        OffsetCommitRequest,
-        OffsetCommitRequestPartition,
-        OffsetCommitRequestTopic,
-    )
-
-    ids = cluster.topic_ids
-    topics = [
-        OffsetCommitRequestTopic(
-            name=topic,
-            topic_id=ids.get(topic, bytes(16)),
-            partitions=[
-                OffsetCommitRequestPartition(
-                    partition_index=number, committed_offset=offsets[topic, number], committed_metadata=""
-                )
-                for number in numbers
-            ],
-        )
-        for topic, numbers in by_topic(offsets).items()
-    ]
-    return OffsetCommitRequest(
-        group_id=group, generation_id_or_member_epoch=epoch, member_id=member_id, topics=topics
-    )
 
 
 def _forget(
