@@ -38,6 +38,10 @@ Schema = Annotated[
         "--schema", metavar="FILE[:MESSAGE]", help="Avro schema or Protobuf descriptor set for decoding records."
     ),
 ]
+RecordFile = Annotated[
+    Path | None,
+    typer.Option("--record", metavar="FILE", help="Record the dashboard's data in a new file, for --replay."),
+]
 
 
 def register(app: typer.Typer) -> None:
@@ -56,10 +60,7 @@ def dash_command(
         str, typer.Argument(metavar="[NAME]", help="The resource to show in the view, such as a topic name.")
     ] = "",
     read_only: Annotated[bool, typer.Option("--read-only", help="Refuse every change.")] = False,
-    record: Annotated[
-        Path | None,
-        typer.Option("--record", metavar="FILE", help="Record the dashboard's data in a new file, for --replay."),
-    ] = None,
+    record: RecordFile = None,
     replay: Annotated[
         Path | None, typer.Option("--replay", metavar="FILE", help="Show a recording instead of a cluster.")
     ] = None,

@@ -99,7 +99,7 @@ def test_a_rolling_restart_that_interrupts_writes_needs_the_parameter_blocking(t
     three("topic", "create", "strict", "--replication-factor", "3", "--config", "min.insync.replicas=3")
     restart = ("rolling-restart", "-p", f"data={three.data}")
     try:
-        assert "-p blocking=true" in three("playbook", "run", *restart, "-y", code=5).err
+        assert "-p blocking=true" in three("playbook", "run", *restart, "-y", code=1).err
         planned = three("playbook", "plan", *restart, "-p", "blocking=true")
         assert "while node 1 restarts" in planned.out + planned.err
     finally:

@@ -46,6 +46,24 @@ _PROTOCOLS: Final = "listener.security.protocol.map"
 _PORT: Final = 9092
 _INNER_ABOVE: Final = 10_000
 
+NodeListeners = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--listener",
+        metavar="NAME://HOST:PORT",
+        help="A listener of the new node: first for clients, then for other nodes. Default: ports 9092 and "
+        "19092, or free ports on loopback.",
+    ),
+]
+LogDirectory = Annotated[
+    Path | None,
+    typer.Option(
+        "--directory",
+        metavar="DIR",
+        help="Log directory of the new node. Default: a new directory in the data folder.",
+    ),
+]
+
 
 def register_joining(node: typer.Typer) -> None:
     """Add `join` to `logctl node`."""
@@ -55,27 +73,12 @@ def register_joining(node: typer.Typer) -> None:
 @talking
 def join_command(
     session: Session,
-    directory: Annotated[
-        Path | None,
-        typer.Option(
-            "--directory",
-            metavar="DIR",
-            help="Log directory of the new node. Default: a new directory in the data folder.",
-        ),
-    ] = None,
+    directory: LogDirectory = None,
     node_id: Annotated[
         int | None,
         typer.Option("--node-id", metavar="ID", min=0, help="Id of the new node. Default: the next free id."),
     ] = None,
-    listeners: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--listener",
-            metavar="NAME://HOST:PORT",
-            help="A listener of the new node: first for clients, then for other nodes. Default: ports 9092 and "
-            "19092, or free ports on loopback.",
-        ),
-    ] = None,
+    listeners: NodeListeners = None,
     voter: Annotated[
         bool, typer.Option("--voter", help="Make the node a voter of the metadata quorum once it has caught up.")
     ] = False,

@@ -59,6 +59,14 @@ Config = Annotated[
         help="File of broker settings, by their Apache Kafka names: YAML or Java .properties.",
     ),
 ]
+InitialControllers = Annotated[
+    str | None,
+    typer.Option(
+        "--initial-controllers",
+        metavar="ID@HOST:PORT:DIRECTORY,...",
+        help="Initial voters of the metadata quorum; DIRECTORY is a directory.id that you choose.",
+    ),
+]
 
 
 def register(app: typer.Typer) -> None:
@@ -199,14 +207,7 @@ def format_(
     standalone: Annotated[
         bool, typer.Option("--standalone", help="Make this node the only initial voter of the metadata quorum.")
     ] = False,
-    first: Annotated[
-        str | None,
-        typer.Option(
-            "--initial-controllers",
-            metavar="ID@HOST:PORT:DIRECTORY,...",
-            help="Initial voters of the metadata quorum; DIRECTORY is a directory.id that you choose.",
-        ),
-    ] = None,
+    first: InitialControllers = None,
     users: Annotated[
         list[str] | None,
         typer.Option(

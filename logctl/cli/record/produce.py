@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.text import LineFormat, Parsed
+
 KeySeparator = Annotated[
     str | None,
     typer.Option(
