@@ -48,7 +48,7 @@ def replayed(view: str, about: str = "", size: tuple[int, int] = (120, 30), them
 def main() -> None:
     PICTURES.mkdir(exist_ok=True)
     for name, (view, about, complete) in SHOWN.items():
-        with replayed(view, about, size=(110, 20), theme="textual-dark") as dash:
+        with replayed(view, about, size=(110, 16), theme="textual-dark") as dash:
             dash.wait_for(complete)
             (PICTURES / f"{name}.svg").write_text(_FONT.sub("", dash.picture()), encoding="utf-8")
 
