@@ -63,7 +63,7 @@ class Node:
         timeout_s: float = TIMEOUT_S,
     ) -> None:
         if mode not in MODES:
-            raise UsageError(f"a node runs in a process or in a thread, not in {mode!r}")
+            raise UsageError(f"mode must be 'process' or 'thread', not {mode!r}")
         self.mode = mode
         self._settings = {name: _text(value) for name, value in (settings or {}).items()}
         self._port = port
@@ -78,7 +78,7 @@ class Node:
 
     def start(self) -> Node:
         """Start it and wait until it answers. Raises LogctlError when it does not come up."""
-        assert self._runner is None, "the node is running already"
+        assert self._runner is None, "the node is already running"
         runner = _Process() if self.mode == "process" else _Thread()
         try:
             self._addresses = runner.start(self._port, self._settings, self._timeout_s)
@@ -214,7 +214,7 @@ def _with_log(what: str, failure: LogctlError, log: str) -> LogctlError:
     """The failure with the last lines of the node's log."""
     report = [f"{what}: {failure.message}", *([failure.hint] if failure.hint else [])]
     lines = log.splitlines()[-_LOG_LINES:]
-    report += ["its log ends:", *(f"  {line}" for line in lines)] if lines else []
+    report += ["the node's log ends:", *(f"  {line}" for line in lines)] if lines else []
     kind = type(failure) if isinstance(failure, UsageError | DeadlineExceeded | Unreachable) else OperationFailed
     return kind("\n".join(report), failure.hint)
 
@@ -323,7 +323,7 @@ class _Thread:
         self._thread = threading.Thread(target=self._run, args=(checked,), name="logctl-node", daemon=True)
         self._thread.start()
         if not self._ready.wait(timeout_s):
-            raise DeadlineExceeded(f"it is not ready after {timeout_s:g} s")
+            raise DeadlineExceeded(f"the node is not ready after {timeout_s:g} s")
         if self._failure is not None:
             raise self._failure
         return self._addresses

@@ -37,4 +37,6 @@ def _folder(variable: str, below_home: str) -> Path:
     try:
         return Path.home() / below_home / "logctl"
     except RuntimeError:
-        raise NoHome("there is no home folder", f"set HOME, or {variable} to a folder for it") from None
+        raise NoHome(
+            "cannot determine the home folder", f"set HOME, or set {variable} to a writable folder"
+        ) from None

@@ -35,15 +35,30 @@ _numbers = itertools.count(1)
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("kafka", "a Kafka broker for tests (logctl)")
     group.addoption(
-        "--kafka-setting", action="append", default=[], metavar="NAME=VALUE", help="a setting of kafka_node, repeatable"
+        "--kafka-setting",
+        action="append",
+        default=[],
+        metavar="NAME=VALUE",
+        help="broker setting for the kafka_node fixture; can be repeated",
     )
-    group.addoption("--kafka-mode", choices=("process", "thread"), help="where kafka_node runs (default: process)")
-    parser.addini("kafka_settings", "settings of kafka_node, one NAME=VALUE a line", type="linelist", default=[])
-    parser.addini("kafka_mode", "where kafka_node runs: process or thread", default="process")
+    group.addoption(
+        "--kafka-mode",
+        choices=("process", "thread"),
+        help="run the kafka_node fixture in a process or in a thread (default: process)",
+    )
+    parser.addini(
+        "kafka_settings",
+        "broker settings for the kafka_node fixture, one NAME=VALUE per line",
+        type="linelist",
+        default=[],
+    )
+    parser.addini("kafka_mode", "where the kafka_node fixture runs: process or thread", default="process")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "kafka_topic(partitions=1, configs={}): what the fixture kafka_topic is like")
+    config.addinivalue_line(
+        "markers", "kafka_topic(partitions=1, configs={}): partitions and configs of the kafka_topic fixture"
+    )
 
 
 @pytest.fixture(scope="session")
@@ -90,6 +105,6 @@ def _settings(config: pytest.Config) -> dict[str, str]:
     for pair in pairs:
         name, equals, value = pair.partition("=")
         if not equals:
-            raise pytest.UsageError(f"kafka setting {pair!r}: it is written as NAME=VALUE")
+            raise pytest.UsageError(f"kafka setting {pair!r} must have the form NAME=VALUE")
         settings[name.strip()] = value.strip()
     return settings

@@ -131,7 +131,7 @@ class NodeComponents:
             voters = ", ".join(map(str, raft.voters)) or "unknown"
             raise UsageError(
                 f"the voters of this cluster are {voters}, but node {settings.node_id} has no listener for other nodes",
-                "process.roles=broker,controller, with a listener that controller.listener.names names",
+                "set process.roles=broker,controller, and name a listener in controller.listener.names",
             )
         check_cluster_member(settings)
 
@@ -331,7 +331,7 @@ class NodeComponents:
         self.settings.overlay(dynamic_settings.overlay_of(image, self.settings.node_id))
         for name, sentence in self.settings.unfit.items():
             if name not in told:
-                self._say("settings", f"A setting that was stored in the cluster is passed over: {sentence}")
+                self._say("settings", f"Ignoring a setting stored in the cluster: {sentence}")
         self.replicas.obey(log_rules(self.settings))
         self.broker.cleaner.settings = cleaner_rules(self.settings)
         for listener in self.settings_listeners:

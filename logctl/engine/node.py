@@ -220,7 +220,7 @@ class NodeProcess:
                 try:
                     self._access.load()
                 except UsageError as error:
-                    self._say("peers", f"Connections to other nodes are made as before: {error.message}")
+                    self._say("peers", f"Connections to other nodes keep their previous settings: {error.message}")
 
         def look_again() -> None:
             look()
@@ -243,7 +243,7 @@ class NodeProcess:
     def _give_up(self, reason: str) -> None:
         self._fatal_reason = reason
         self._say("stop", reason)
-        self._stop_because("it cannot take part in this cluster")
+        self._stop_because("this node cannot take part in the cluster")
 
     def _listen(self) -> list[ListenerAddress]:
         """The listeners of brokers, with the ports they really have."""
@@ -349,7 +349,7 @@ class NodeProcess:
             self._loop.add_reader(descriptor, self._input_ended, descriptor)
         except PermissionError:
             raise UsageError(
-                "the end of standard input cannot be waited for: it is neither a pipe nor a terminal",
+                "cannot wait for the end of standard input: it is neither a pipe nor a terminal",
                 "start the node with a pipe as its standard input",
             ) from None
 
@@ -360,7 +360,7 @@ class NodeProcess:
 
     def stop(self) -> None:
         """Stop in order; to be called from another thread."""
-        self._loop.call_soon_threadsafe(self._stop_because, "asked to")
+        self._loop.call_soon_threadsafe(self._stop_because, "stop requested")
 
     def _signalled(self, number: signal.Signals) -> None:
         now_s = self._loop.time()
@@ -380,7 +380,7 @@ class NodeProcess:
                 self._description = replace(self._description, state="stopping")
                 with suppress(OSError):  # on a full disk it stops all the same
                     local_nodes.publish(self._description)
-            self._say("stop", f"Stopping in order ({reason})")
+            self._say("stop", f"Stopping cleanly ({reason})")
             self._stopping = self._loop.create_task(self._stop())
 
     async def _stop(self) -> None:
@@ -397,7 +397,7 @@ class NodeProcess:
             self._cleaner.close()
             self._parts.metadata.snapshots.run = SnapshotTask.run
             self._parts.close()
-            self._say("stop", f"Stopped in order in {time.monotonic() - begun:.1f} s")
+            self._say("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s")
         finally:
             self._loop.stop()
 

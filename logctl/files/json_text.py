@@ -55,7 +55,7 @@ def parse(text: str, source: str, hint: str = "") -> Any:
     except Unfit as error:
         raise UsageError(f"{source}: {error}", hint) from None
     except RecursionError:
-        raise UsageError(f"{source}: this is nested too deeply", hint) from None
+        raise UsageError(f"{source}: the document is nested too deeply", hint) from None
 
 
 def without_doubles(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -69,7 +69,7 @@ def without_doubles(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 def refuse_constant(name: str) -> NoReturn:
     """Raises Unfit for NaN and Infinity."""
-    raise Unfit(f"{name} is not a number that JSON has")
+    raise Unfit(f"{name} is not a valid JSON number")
 
 
 def _whole(text: str) -> int:

@@ -38,8 +38,8 @@ class Payloads:
             self._warn(f"{self._source} begins with a byte order mark, which is sent as part of the first record")
         elif mark and b"\0" in piece:
             raise UsageError(
-                f"{self._source} is text in {encoding[:6].upper()}, and its bytes are no lines",
-                "save it as UTF-8, or send it whole with --raw",
+                f"{self._source} is text in {encoding[:6].upper()}, which cannot be split into lines",
+                "save the file as UTF-8, or send it as one record with --raw",
             )
         return piece
 
@@ -64,4 +64,4 @@ class Documents(Payloads):
         try:
             return decoder.decode(piece).encode()
         except UnicodeError:
-            raise UsageError(f"{self._source} is not whole text in UTF-16", "save it again, as UTF-8") from None
+            raise UsageError(f"{self._source} is not valid UTF-16", "save the file as UTF-8") from None

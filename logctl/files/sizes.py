@@ -45,5 +45,5 @@ def check_size(size_bytes: int, source: str, max_bytes: int) -> None:
     if size_bytes > max_bytes:
         raise UsageError(
             f"{source} is larger than {max_bytes >> 20} MiB, the limit for this kind of file",
-            "check that it is the right file",
+            "check that the path names the right file",
         )

@@ -75,7 +75,7 @@ def decoded(data: bytes, source: str, *, legacy: str = "") -> str:
         text = body.decode(legacy)
     if "\0" in text:
         line = text.count("\n", 0, text.index("\0")) + 1
-        raise UsageError(f"{source}, line {line}: this is not a text file: there is a zero byte in it")
+        raise UsageError(f"{source}, line {line}: this is not a text file: it contains a zero byte")
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
@@ -89,9 +89,9 @@ def encoding_of(data: bytes) -> tuple[bytes, str]:
 
 def _undecodable(source: str, body: bytes, encoding: str, error: UnicodeDecodeError) -> UsageError:
     if encoding != "utf-8":
-        return UsageError(f"{source}: this is not whole text in {encoding[:6].upper()}", "save it again, as UTF-8")
+        return UsageError(f"{source}: the file is not valid {encoding[:6].upper()}", "save the file as UTF-8")
     line = body.count(b"\n", 0, error.start) + 1
     return UsageError(
-        f"{source}, line {line}: the byte 0x{body[error.start]:02x} is not text in UTF-8",
-        "save the file as UTF-8; one of an older Windows: iconv -f WINDOWS-1252 -t UTF-8 FILE",
+        f"{source}, line {line}: the byte 0x{body[error.start]:02x} is not valid UTF-8",
+        "save the file as UTF-8; to convert an older Windows file: iconv -f WINDOWS-1252 -t UTF-8 FILE",
     )

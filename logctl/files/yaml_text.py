@@ -41,7 +41,7 @@ def compose(text: str, source: str, hint: str = "") -> list[Any]:
     except yaml.YAMLError as error:
         raise UsageError(f"{source}: this is not YAML: {str(error).splitlines()[0]}", hint) from None
     except RecursionError:
-        raise UsageError(f"{source}: this is nested too deeply", hint) from None
+        raise UsageError(f"{source}: the document is nested too deeply", hint) from None
 
 
 def _check_extent(events: Iterable[Any], source: str) -> None:
@@ -61,9 +61,11 @@ def _check_extent(events: Iterable[Any], source: str) -> None:
         elif isinstance(event, yaml.AliasEvent):
             aliased += sizes.get(event.anchor, 1)
         if len(begun) > _DEPTH_MAX:
-            raise UsageError(f"{source}: this is nested too deeply", f"at most {_DEPTH_MAX} levels are read")
+            raise UsageError(
+                f"{source}: the document is nested too deeply", f"use at most {_DEPTH_MAX} levels of nesting"
+            )
         if aliased > _ALIASED_NODES_MAX:
-            raise UsageError(f"{source}: an alias (*name) unfolds this file to over {_ALIASED_NODES_MAX:,} values")
+            raise UsageError(f"{source}: an alias (*name) expands this file to over {_ALIASED_NODES_MAX:,} values")
 
 
 def _merge_keys(node: Any, source: str) -> None:
@@ -82,7 +84,9 @@ def _merge_keys(node: Any, source: str) -> None:
             continue
         for merged in value.value if value.id == "sequence" else [value]:
             if merged.id != "mapping":
-                raise UsageError(f"{source}:{key.start_mark.line + 1}: << merges a mapping, or a list of mappings")
+                raise UsageError(
+                    f"{source}:{key.start_mark.line + 1}: the merge key << needs a mapping or a list of mappings"
+                )
             pairs += [pair for pair in merged.value if str(pair[0].value) not in names]
             names.update(str(name.value) for name, _ in merged.value)
     node.value = pairs
@@ -94,9 +98,9 @@ def _unseen(text: str, index: int) -> str:
         return ""
     for line in reversed(text.split("\n")[max(0, index - 1) : index + 1]):
         if "\t" in line[: len(line) - len(line.lstrip())]:
-            return " (the line is indented with a tab; YAML takes blanks only)"
+            return " (the line is indented with a tab; YAML allows only spaces)"
         if "\xa0" in line:
-            return " (there is a no-break space in the line, which is no blank in YAML)"
+            return " (the line contains a no-break space, which YAML does not treat as a space)"
     return ""
 
 
@@ -122,7 +126,7 @@ def load(text: str, source: str, hint: str = "") -> Any:
 
     documents = compose(text, source, hint)
     if len(documents) > 1:
-        raise UsageError(f"{source}: there are {len(documents)} documents in it, and one was expected", hint)
+        raise UsageError(f"{source}: the file has {len(documents)} YAML documents, but only one is allowed", hint)
     try:
         return Constructor().construct_document(documents[0]) if documents else None
     except (ConstructorError, ValueError, TypeError) as error:

@@ -100,7 +100,8 @@ def load_layout(folder: Path) -> ClusterLayout | None:
         return None
     except (OSError, ValueError, KeyError, TypeError) as problem:
         raise OperationFailed(
-            f"{path} cannot be read: {problem!r}", "it describes the nodes of this folder; restore it from a backup"
+            f"{path} cannot be read: {problem!r}",
+            "restore the file from a backup; it lists the nodes of this data folder",
         ) from None
 
 
@@ -129,7 +130,7 @@ def forget(folder: Path, node_id: int) -> None:
         except FileNotFoundError:
             continue
         except (OSError, ValueError) as problem:
-            raise OperationFailed(f"{path} cannot be read: {problem!r}", "restore it from a backup") from None
+            raise OperationFailed(f"{path} cannot be read: {problem!r}", "restore the file from a backup") from None
         document[nodes] = [one for one in document[nodes] if one["node_id"] != node_id]
         _write(path, document)
     forget_node(folder, node_id)

@@ -204,7 +204,8 @@ def ask_to_stop(node: LocalNode) -> None:
         pass
     except PermissionError:
         raise OperationFailed(
-            f"node {node.node_id} (process {node.pid}) belongs to another user", "stop it as that user"
+            f"node {node.node_id} (process {node.pid}) belongs to another user",
+            "stop the node as the user who started it",
         ) from None
 
 
@@ -215,8 +216,8 @@ def wait_for_end(node: LocalNode, timeout_s: float) -> None:
         if time.monotonic() > deadline:
             raise DeadlineExceeded(
                 f"node {node.node_id} (process {node.pid}) is still stopping after {timeout_s:g} s",
-                f"wait for it, or end it at once with `kill {node.pid}`: nothing acknowledged is lost, "
-                "but the next start has to recover",
+                f"wait for the node, or end it at once with `kill {node.pid}`: no acknowledged record is lost, but "
+                "the next start has to recover the logs",
             )
         time.sleep(_POLL_S)
 

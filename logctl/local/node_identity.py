@@ -66,7 +66,7 @@ def check_running_nodes(folder: Path, settings: Mapping[str, str]) -> None:
         flag = local_nodes.data_flag(folder)
         raise Declined(
             f"the nodes of {folder} run an earlier release, and trust each other without a login",
-            f"restart them together, and they get one: `logctl down{flag}`, then `logctl up{flag}`",
+            f"restart all nodes together to give them a login: `logctl down{flag}`, then `logctl up{flag}`",
         )
 
 

@@ -60,7 +60,9 @@ class StartOptions(NamedTuple):
         for name in names:
             if name not in known:
                 there = ", ".join(sorted(known)) or "none"
-                raise UsageError(f"--unset {name}: the folder remembers no such setting", f"it remembers: {there}")
+                raise UsageError(
+                    f"--unset {name}: no such setting is saved in the data folder", f"saved settings: {there}"
+                )
         kept = {name: text for name, text in self.settings.items() if name not in set(names)}
         return self._replace(settings=kept, of_nodes=_without(self.of_nodes, names))
 
@@ -79,7 +81,9 @@ def load(folder: Path) -> StartOptions:
     try:
         said = json.loads(path.read_text(encoding="utf-8"))
         if said["form"] != _FORM:
-            raise OperationFailed(f"{path} was written by a newer logctl", "use that version")
+            raise OperationFailed(
+                f"{path} was written by a newer logctl", "upgrade logctl to the version that wrote the file"
+            )
         return StartOptions(
             said["port"],
             said["log_format"],
@@ -92,8 +96,8 @@ def load(folder: Path) -> StartOptions:
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as problem:
         raise OperationFailed(
             f"{path} cannot be read: {problem!r}",
-            "it holds what the nodes of this folder are started with; restore it, or move it away and give the flags "
-            "of `logctl up` again",
+            "the file holds the nodes' start options; restore it, or move it away and give the flags of `logctl up` "
+            "again",
         ) from None
 
 

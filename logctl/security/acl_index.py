@@ -76,9 +76,11 @@ class AuthorizationResult(NamedTuple):
 
 
 SUPER_USER: Final = AuthorizationResult(True, "the principal is one of super.users")
-NO_ACL_ALLOWS: Final = AuthorizationResult(True, "no ACL is for this resource, and allow.everyone.if.no.acl.found=true")
-NO_ACL: Final = AuthorizationResult(False, "no ACL is for this resource")
-NONE_APPLIES: Final = AuthorizationResult(False, "no ACL for this resource allows it")
+NO_ACL_ALLOWS: Final = AuthorizationResult(
+    True, "no ACL matches this resource, and allow.everyone.if.no.acl.found=true"
+)
+NO_ACL: Final = AuthorizationResult(False, "no ACL matches this resource")
+NONE_APPLIES: Final = AuthorizationResult(False, "no ACL for this resource allows the operation")
 
 
 def in_words(entry: AccessControlEntry) -> str:

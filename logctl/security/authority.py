@@ -52,12 +52,15 @@ class CertificateAuthority:
         """Raises OperationFailed when the files cannot be read, UsageError when the key is missing."""
         self.folder = folder
         if not (folder / KEY).exists():
-            raise UsageError(f"{folder} has {CERTIFICATE}, but not its key {KEY}", "sign where the key is kept")
+            raise UsageError(
+                f"{folder} has {CERTIFICATE}, but not its key {KEY}",
+                "issue the certificate on the machine that has the CA's private key",
+            )
         try:
             self._certificate = x509.load_pem_x509_certificate(read_file(folder / CERTIFICATE, KEYS_MAX_BYTES))
             key = load_pem_private_key(read_file(folder / KEY, KEYS_MAX_BYTES), None)
         except (OSError, ValueError) as error:
-            raise OperationFailed(f"the authority in {folder} cannot be read: {error}") from None
+            raise OperationFailed(f"the certificate authority in {folder} cannot be read: {error}") from None
         assert isinstance(key, ec.EllipticCurvePrivateKey)
         self._key = key
 
@@ -123,7 +126,7 @@ def _make(folder: Path) -> None:
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     except OSError as error:
-        raise OperationFailed(f"{folder} cannot be made: {error.strerror}") from None
+        raise OperationFailed(f"{folder} cannot be created: {error.strerror}") from None
 
 
 def _write(path: Path, data: bytes, mode: int = 0o600) -> None:

@@ -56,9 +56,9 @@ class JsonEndpoint:
         except OSError as error:
             raise ValueError(str(getattr(error, "reason", error))) from None
         except (HTTPException, ValueError, RecursionError):
-            raise ValueError("its answer is not JSON over HTTP") from None
+            raise ValueError("the response is not JSON over HTTP") from None
         if not isinstance(document, dict):
-            raise ValueError("its answer is no object")
+            raise ValueError("the response is not a JSON object")
         return document
 
 
@@ -73,7 +73,7 @@ def provider_location(url: str, setting: str, ca_file: str = "") -> JsonEndpoint
     try:
         parts = urlsplit(url)
     except ValueError:
-        raise UsageError(f"{setting} is no URL") from None
+        raise UsageError(f"{setting} is not a valid URL") from None
     if parts.scheme == "file":
         return urllib.request.url2pathname(parts.path)
     is_private = parts.scheme == "https" or (parts.scheme == "http" and parts.hostname in _LOOPBACK)

@@ -55,7 +55,7 @@ def read(data: bytes, password: str | None, key_password: str | None = None) -> 
     try:
         return _entries(_Reader(data), key_password)
     except error:
-        raise ValueError("it is not complete") from None
+        raise ValueError("the file is truncated") from None
 
 
 def _entries(reader: _Reader, password: str | None) -> JavaStore:
@@ -81,7 +81,7 @@ class _Reader:
 
     def take(self, size: int) -> bytes:
         if self._at + size > len(self._data) - _DIGEST_BYTES:
-            raise ValueError("it is not complete")
+            raise ValueError("the file is truncated")
         self._at += size
         return self._data[self._at - size : self._at]
 

@@ -52,7 +52,9 @@ def _parsed(text: str) -> list[_Rule]:
     while at < len(text):
         found = _RULE.match(text, at)
         if found is None:
-            raise UsageError(f"{SETTING}: {text[at:]!r} is no rule", "a rule is DEFAULT or RULE:PATTERN/NAME/[L|U]")
+            raise UsageError(
+                f"{SETTING}: {text[at:]!r} is not a valid rule", "a rule is DEFAULT or RULE:PATTERN/NAME/[L|U]"
+            )
         at = found.end()
         if found["default"]:
             rules.append(_Rule(None))

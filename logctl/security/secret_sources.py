@@ -106,13 +106,13 @@ def from_file(path: str, purpose: str, *, private: bool = True) -> str:
     try:
         return decoded(data, path).rstrip("\n")
     except UsageError:  # which names a byte of the secret
-        raise UsageError(f"{purpose}: {path} is not text in UTF-8", "save it again, as UTF-8") from None
+        raise UsageError(f"{purpose}: {path} is not valid UTF-8", "save the file as UTF-8") from None
 
 
 def refuse_open_to_others(path: str, status: os.stat_result, purpose: str) -> None:
     """Raises UsageError for a file whose mode lets somebody else read or write it."""
     if others_may_enter(status):
-        raise UsageError(f"{purpose}: others than its owner may read or write {path}", f"run: chmod 600 {path}")
+        raise UsageError(f"{purpose}: users other than the owner may read or write {path}", f"run: chmod 600 {path}")
 
 
 def others_may_enter(status: os.stat_result) -> bool:
@@ -123,7 +123,9 @@ def others_may_enter(status: os.stat_result) -> bool:
 def _from_keyring(place: str, purpose: str) -> str:
     service, slash, user = place.rpartition("/")
     if not slash or not service or not user:
-        raise UsageError(f"{purpose}: keyring:{place} does not name an entry", "write it as keyring:SERVICE/USER")
+        raise UsageError(
+            f"{purpose}: keyring:{place} does not name an entry", "write the reference as keyring:SERVICE/USER"
+        )
     try:
         import keyring
     except ImportError:
@@ -137,6 +139,6 @@ def _from_keyring(place: str, purpose: str) -> str:
         raise UsageError(f"{purpose}: the keyring cannot be read ({type(error).__name__})") from None
     if found is None:
         raise UsageError(
-            f"{purpose}: the keyring holds nothing for {user} at {service}", f"run: keyring set {service} {user}"
+            f"{purpose}: the keyring has no entry for {user} at {service}", f"run: keyring set {service} {user}"
         )
     return found

@@ -51,7 +51,7 @@ class Secret:
         return self
 
     def __reduce__(self) -> NoReturn:
-        raise TypeError("a secret is not written to files")
+        raise TypeError("a secret cannot be serialized")
 
 
 def concealed(value: Any) -> Any:

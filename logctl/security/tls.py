@@ -108,7 +108,7 @@ def _limit_versions(context: ssl.SSLContext, names: tuple[str, ...]) -> None:
         return
     known = sorted(_VERSIONS[name.upper()] for name in names if name.upper() in _VERSIONS)
     if not known:
-        raise UsageError(f"ssl.enabled.protocols: none of {', '.join(names)} is offered", "use TLSv1.2 or TLSv1.3")
+        raise UsageError(f"ssl.enabled.protocols: none of {', '.join(names)} is supported", "use TLSv1.2 or TLSv1.3")
     context.minimum_version, context.maximum_version = known[0], known[-1]
 
 
@@ -125,7 +125,7 @@ def _trust(context: ssl.SSLContext, store: Store | None) -> None:
     data = _content(store)
     pem = _blocks(data, "CERTIFICATE") if _is_pem(data) else _as_pem(_unpacked(store, data).anchors)
     if not pem:
-        raise UsageError(f"{_where(store)}: there is no certificate in it")
+        raise UsageError(f"{_where(store)} contains no certificate")
     try:
         context.load_verify_locations(cadata=pem.decode("ascii"))
     except (ssl.SSLError, UnicodeDecodeError) as error:
@@ -155,7 +155,7 @@ def _identities(settings: TlsSettings) -> list[_Identity]:
     identities = [_Identity(store, chain, key) for chain, key in pairs if chain and key]
     if not identities:
         lacking = "certificate" if pairs and not pairs[0][0] else "private key"
-        raise UsageError(f"{_where(store)}: there is no {lacking} in it", _HOW_TO_IDENTIFY)
+        raise UsageError(f"{_where(store)} contains no {lacking}", _HOW_TO_IDENTIFY)
     return identities
 
 
@@ -172,13 +172,13 @@ def _identify(context: ssl.SSLContext, settings: TlsSettings, identity: _Identit
         with _as_file(chain) as chain_path, _as_file(key) as key_path:
             context.load_cert_chain(chain_path, key_path, reveal)
     except ssl.SSLError as error:
-        hint = "the certificate and the key must belong together, and ssl.key.password must fit"
+        hint = "check that the private key matches the certificate and that ssl.key.password is correct"
         raise UsageError(f"{_where(store)}: its key cannot be loaded ({_reason(error)})", hint) from None
 
 
 _HOW_TO_IDENTIFY: Final = (
-    "a keystore in PEM holds the private key and the certificate chain; with librdkafka's names the key may stand "
-    "in a file of its own, ssl.key.location"
+    "put the private key and the certificate chain in the PEM keystore, or name a separate key file with librdkafka's "
+    "ssl.key.location"
 )
 
 
@@ -205,7 +205,7 @@ def _content(store: Store) -> bytes:
     if store.text is not None:
         data = store.text.reveal().encode()
         if not _is_pem(data):
-            raise UsageError(f"{store.name} is not in PEM form", "it begins with -----BEGIN")
+            raise UsageError(f"{store.name} is not in PEM form", "give PEM text, which begins with -----BEGIN")
         return data
     assert store.path is not None
     try:
@@ -218,7 +218,8 @@ def _content(store: Store) -> bytes:
         path = store.path
         raise UsageError(
             f"{_where(store)} is in JCEKS, a format that only Java reads",
-            f"convert it: keytool -importkeystore -srckeystore {path} -destkeystore {path}.p12 -deststoretype PKCS12",
+            f"convert the store: keytool -importkeystore -srckeystore {path} -destkeystore {path}.p12 -deststoretype "
+            "PKCS12",
         )
     return data
 
@@ -257,7 +258,7 @@ def _unpacked(store: Store, data: bytes, key_password: Secret | None = None) -> 
         return pkcs12.read(data, store.password.reveal() if store.password is not None else None)
     except ValueError:
         raise UsageError(
-            f"{_where(store)} cannot be opened: it is neither PEM nor PKCS#12, or its password is another",
+            f"{_where(store)} cannot be opened: it is neither PEM nor PKCS#12, or the password is wrong",
             f"set {'ssl.truststore' if 'trust' in store.name or '.ca.' in store.name else 'ssl.keystore'}.password",
         ) from None
 
@@ -268,9 +269,9 @@ def _from_java(store: Store, data: bytes, key_password: Secret | None) -> jks.Ja
         return jks.read(data, password, key_password.reveal() if key_password is not None else None)
     except jks.WrongPassword:
         hint = f"set {'ssl.truststore' if 'trust' in store.name else 'ssl.keystore'}.password"
-        raise UsageError(f"{_where(store)} cannot be opened: its password is another", hint) from None
+        raise UsageError(f"{_where(store)} cannot be opened: the password is wrong", hint) from None
     except ValueError as error:
-        raise UsageError(f"{_where(store)} is no whole JKS store: {error}") from None
+        raise UsageError(f"{_where(store)} is not a valid JKS store: {error}") from None
 
 
 def _as_pem(certificates: Iterable[bytes]) -> bytes:

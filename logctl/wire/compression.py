@@ -56,7 +56,7 @@ def codec_id(name: str) -> int:
     try:
         return IDS[name]
     except KeyError:
-        message = f"There is no compression called {name!r}; use one of {', '.join(NAMES)}"
+        message = f"Unknown compression type {name!r}; use one of {', '.join(NAMES)}"
         raise WireError(UNSUPPORTED_COMPRESSION_TYPE, message) from None
 
 
@@ -91,7 +91,7 @@ def decompress(codec: int, data: Buffer, limit_bytes: int = DEFAULT_LIMIT_BYTES)
         return _grow_until_it_fits(cramjam.lz4.decompress_into, data, limit_bytes)
     if codec == ZSTD:
         return _grow_until_it_fits(cramjam.zstd.decompress_into, data, limit_bytes)
-    raise WireError(UNSUPPORTED_COMPRESSION_TYPE, f"Compression number {codec} is not one of 0 to {len(NAMES) - 1}")
+    raise WireError(UNSUPPORTED_COMPRESSION_TYPE, f"Compression type {codec} is not between 0 and {len(NAMES) - 1}")
 
 
 def _compress_lz4(data: Buffer, level: int | None) -> bytes:
@@ -118,7 +118,7 @@ def _grow_until_it_fits(unpack: Callable[[Buffer, bytearray], int], data: Buffer
             return memoryview(target[:length]) if 2 * length < size else memoryview(target)[:length]
         except (cramjam.DecompressionError, OSError, ValueError, OverflowError) as error:
             if "write whole buffer" not in str(error):
-                raise DecompressionFailed(f"The compressed records cannot be unpacked: {error}") from None
+                raise DecompressionFailed(f"The records cannot be decompressed: {error}") from None
         if size >= limit_bytes:
             raise _too_large(limit_bytes)
         size = min(size * 4, limit_bytes)
@@ -164,9 +164,9 @@ def _snappy_block(block: memoryview, limit_bytes: int) -> memoryview:
         target = bytearray(size)
         written = cramjam.snappy.decompress_raw_into(block, target)
     except (cramjam.DecompressionError, OSError, ValueError, OverflowError) as error:
-        raise DecompressionFailed(f"The compressed records cannot be unpacked: {error}") from None
+        raise DecompressionFailed(f"The records cannot be decompressed: {error}") from None
     return memoryview(target)[:written]
 
 
 def _too_large(limit_bytes: int) -> DecompressionFailed:
-    return DecompressionFailed(f"The records unpack to more than the limit of {limit_bytes} bytes")
+    return DecompressionFailed(f"The records decompress to more than the limit of {limit_bytes} bytes")

@@ -213,12 +213,12 @@ class ClientConversation:
             raise not_kafka(self._peer, LENGTH.pack(len(frame)))
         (number,) = LENGTH.unpack_from(frame, 0)
         if not self.pending or self.pending[0].correlation_id != number:
-            raise OperationFailed(f"{self._peer} answered request {number}, which was not asked")
+            raise OperationFailed(f"{self._peer} sent a response with the unexpected correlation id {number}")
         _, version, request, context = self.pending[0]
         try:
             response = self._decoded(frame, request.api_key, version)
         except MalformedMessage as problem:
-            raise OperationFailed(f"{self._peer} sent an answer that cannot be read: {problem}") from None
+            raise OperationFailed(f"{self._peer} sent a response that cannot be read: {problem}") from None
         self.pending.popleft()
         if request.api_key == API_VERSIONS and not self.negotiated:
             self._learn_versions(response, version)
@@ -241,7 +241,7 @@ class ClientConversation:
             self._api_versions_version = max(0, min(known, asked_in - 1))
         elif response.error_code:
             info = errors.describe(response.error_code)
-            raise OperationFailed(f"{self._peer} refused to negotiate: {info.name}: {info.meaning}")
+            raise OperationFailed(f"{self._peer} refused to negotiate API versions: {info.name}: {info.meaning}")
         else:
             self.versions = offered
             self.negotiated = True

@@ -9,7 +9,7 @@ def not_kafka(peer: str, start: bytes) -> Unreachable:
     """The failure for an answer that begins with four bytes that cannot be the length of Kafka's."""
     if start[0] in (0x14, 0x15, 0x16) and start[1] == 3:
         return Unreachable(
-            f"{peer}: speaks TLS, and logctl spoke plaintext",
+            f"{peer}: speaks TLS, but logctl connected in plaintext",
             "set security.protocol=SSL (or SASL_SSL), or use the port of a PLAINTEXT listener",
         )
     if start in (b"HTTP", b"<htm", b"<!DO"):

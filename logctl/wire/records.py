@@ -75,7 +75,7 @@ class UnsupportedMagic(WireError):
     """A batch of format 0 or 1; Apache Kafka 4 answers INVALID_RECORD too."""
 
     def __init__(self, magic: int) -> None:
-        message = f"Record format {magic} is no longer accepted: only format 2 (Kafka 0.11 and newer) is"
+        message = f"Record format {magic} is no longer accepted: use format 2 (Kafka 0.11 and newer)"
         super().__init__(INVALID_RECORD, message)
         self.magic = magic
 
@@ -171,7 +171,7 @@ def check_batch(buffer: Buffer, position: int = 0, end: int | None = None) -> Ba
     if end - position > 16 and buffer[position + 16] < MAGIC:
         raise UnsupportedMagic(buffer[position + 16])
     if end - position < HEADER_BYTES:
-        raise CorruptBatch(f"A record batch takes {HEADER_BYTES} bytes at least; only {end - position} are there")
+        raise CorruptBatch(f"A record batch needs at least {HEADER_BYTES} bytes, but only {end - position} are left")
     header = read_header(buffer, position)
     if header.magic != MAGIC:
         raise CorruptBatch(f"There is no record format {header.magic}")
@@ -269,7 +269,7 @@ def summarize_records(batch: Buffer, header: BatchHeader) -> RecordSummary:
     try:
         keyless, stored_deltas, end = _skim(b"".join((data, bytes(_RECORD_HEAD.size))), header.count)
     except (IndexError, OverflowError, struct.error):
-        raise InvalidRecord("The records end inside a record") from None
+        raise InvalidRecord("The batch ends inside a record") from None
     if end != len(data):
         raise InvalidRecord(f"The {header.count} records announced do not fill the {len(data)} bytes of their batch")
     deltas = [(number >> 1) ^ -(number & 1) for number in stored_deltas]
@@ -353,9 +353,9 @@ def _iter_raw(header: BatchHeader, batch: Buffer, limit_bytes: int) -> Iterator[
             yield _read_record(data, position, end)
             position = end
     except IndexError:
-        raise InvalidRecord("The records end inside a record") from None
+        raise InvalidRecord("The batch ends inside a record") from None
     if position != len(data):
-        raise InvalidRecord(f"{len(data) - position} bytes are left behind the {header.count} records announced")
+        raise InvalidRecord(f"{len(data) - position} extra bytes follow the {header.count} records of the batch")
 
 
 def _read_record(data: memoryview, position: int, end: int) -> RawRecord:
@@ -368,7 +368,7 @@ def _read_record(data: memoryview, position: int, end: int) -> RawRecord:
     if count:
         headers, position = _headers(data, position, end, count)
     if position != end:
-        raise InvalidRecord(f"The fields of a record end {end - position} bytes away from its end")
+        raise InvalidRecord(f"The length of a record differs from the length of its fields by {end - position} bytes")
     return delta, since, key, value, headers
 
 

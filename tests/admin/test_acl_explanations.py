@@ -50,13 +50,13 @@ def carried_out(rules: list[Rule], commands: tuple[str, ...]) -> list[Rule]:
 @pytest.mark.parametrize(
     ("acls", "allowed", "reason"),
     [
-        ([], False, "no ACL is for this resource"),
+        ([], False, "no ACL matches this resource"),
         ([rule("allow read orders")], True, "an ACL allows the operation"),
         ([rule("allow read orders"), rule("allow all *")], True, "an ACL allows the operation"),
         ([rule("allow all *", principal="User:*")], True, "an ACL allows the operation"),
         ([rule("allow read orders"), rule("deny all ord*")], False, "an ACL denies the operation"),
         ([rule("deny read orders"), rule("deny all *", principal="User:*")], False, "an ACL denies the operation"),
-        ([rule("allow write orders")], False, "no ACL for this resource allows it"),
+        ([rule("allow write orders")], False, "no ACL for this resource allows the operation"),
     ],
 )
 def test_the_commands_turn_the_answer(acls: list[Rule], allowed: bool, reason: str) -> None:

@@ -148,7 +148,7 @@ def test_a_response_without_a_request_closes_the_connection() -> None:
         cluster.answer("Metadata", lambda request, version: b"\0\0\0\x08" + b"\0\0\0\x63" + b"\0\0\0\0")
         error = refused(cluster.bootstrap)
     assert isinstance(error, OperationFailed)
-    assert "answered request 99, which was not asked" in error.message
+    assert "sent a response with the unexpected correlation id 99" in error.message
 
 
 def test_an_answer_that_cannot_be_read_is_an_error_and_no_traceback() -> None:

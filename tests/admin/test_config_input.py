@@ -73,7 +73,7 @@ def test_a_file_with_a_secret_is_its_owner_s_alone(tmp_path: Path) -> None:
     file.chmod(0o600)
     assert from_file(str(file), refuse_prompt) == {"retention.ms": "5", "ssl.key.password": Secret("hush")}
     file.chmod(0o644)
-    with pytest.raises(UsageError, match="others than its owner"):
+    with pytest.raises(UsageError, match="users other than the owner"):
         from_file(str(file), refuse_prompt)
     file.write_text("a=1\n\na=2\n")
     with pytest.raises(UsageError, match="line 3: a is given twice"):

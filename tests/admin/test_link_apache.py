@@ -197,7 +197,7 @@ def test_a_wrong_password_is_access_denied(listeners: Listeners, mechanism: str,
 def test_a_login_where_none_is_wanted(listeners: Listeners) -> None:
     error = refused(listeners, "PLAINTEXT", security_protocol="SASL_PLAINTEXT", **with_login("PLAIN"))
     assert isinstance(error, UsageError)
-    assert "the listener takes no login" in error.message
+    assert "the listener does not use SASL" in error.message
 
 
 def test_no_login_where_one_is_wanted(listeners: Listeners) -> None:
@@ -210,25 +210,25 @@ def test_no_password_is_sent_to_an_untrusted_broker(listeners: Listeners, tmp_pa
     other = Authority(tmp_path, "other").trust
     error = refused(listeners, "SASL_SSL", security_protocol="SASL_SSL", ssl_ca_location=other, **with_login("PLAIN"))
     assert isinstance(error, Unreachable)
-    assert "not signed by an authority that is trusted here" in error.message
+    assert "not signed by a trusted authority" in error.message
 
 
 def test_a_client_certificate_is_requested_and_verified(listeners: Listeners, tmp_path: Path) -> None:
     trust = {"security_protocol": "SSL", "ssl_ca_location": listeners.authority.trust}
     unnamed = refused(listeners, "MUTUAL", **trust)
     assert isinstance(unnamed, AccessDenied)
-    assert "asks for a certificate of this side" in unnamed.message
+    assert "requires a client certificate" in unnamed.message
     stranger = Authority(tmp_path, "other").issue("stranger.example")
     unknown = refused(listeners, "MUTUAL", **trust, ssl_keystore_location=stranger.pem)
     assert isinstance(unknown, AccessDenied)
-    assert "does not accept the certificate of this side" in unknown.message
+    assert "does not accept the client certificate" in unknown.message
 
 
 def test_the_wrong_port_is_recognised(listeners: Listeners) -> None:
     trust = {"security_protocol": "SSL", "ssl_ca_location": listeners.authority.trust}
     plain = refused(listeners, "PLAINTEXT", **trust)
     assert isinstance(plain, Unreachable)
-    assert "closed the connection when TLS was offered" in plain.message
+    assert "closed the connection during the TLS handshake" in plain.message
     assert "security.protocol=PLAINTEXT" in plain.hint
     secured = refused(listeners, "SSL", security_protocol="PLAINTEXT")
     assert isinstance(secured, Unreachable)
@@ -282,7 +282,7 @@ def test_a_context_leads_in_and_every_refusal_has_its_exit_code(
     monkeypatch.setenv("ANN_PASSWORD", "wrong")
     assert "could not log in" in logctl("topic", "list", code=8)
     by_number = ("-C", "apache", "-b", place.replace("localhost", "127.0.0.1"))
-    assert "is not for 127.0.0.1" in logctl("topic", "list", *by_number, code=7)
-    assert "does not speak NTLM" in logctl("topic", "list", "-X", "sasl.mechanism=NTLM", code=2)
+    assert "is not valid for 127.0.0.1" in logctl("topic", "list", *by_number, code=7)
+    assert "does not support NTLM" in logctl("topic", "list", "-X", "sasl.mechanism=NTLM", code=2)
     assert "cannot be read" in logctl("topic", "list", "-X", "ssl.ca.location=/absent", code=2)
-    assert "trusted here" in logctl("topic", "list", "-X", f"ssl.ca.location={listeners.us.certificate}", code=7)
+    assert "a trusted authority" in logctl("topic", "list", "-X", f"ssl.ca.location={listeners.us.certificate}", code=7)

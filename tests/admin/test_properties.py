@@ -177,13 +177,13 @@ def test_a_login_is_found_under_java_names_and_librdkafka_names(tmp_path: Path, 
     ("lines", "complaint"),
     [
         ("security.protocol=SASL_SSL", "sasl.mechanism is not set"),
-        ("security.protocol=SASL_SSL\nsasl.mechanism=NTLM", "does not speak NTLM"),
+        ("security.protocol=SASL_SSL\nsasl.mechanism=NTLM", "does not support NTLM"),
         ("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER", "OAUTHBEARER needs a source of tokens"),
         (SASL, "needs a user name"),
         (SASL + "sasl.username=ann", "no password was given for ann"),
         (SASL + f'sasl.jaas.config={JAAS} username="ann" password="canary-2";', "sasl.jaas.config cannot be read"),
         (SASL + f'sasl.jaas.config={JAAS} required username="ann" password="canary-2;', "quotation mark is not closed"),
-        (SASL + f'sasl.jaas.config={JAAS} required username="ann" "canary-2";', "not all of the form name=value"),
+        (SASL + f'sasl.jaas.config={JAAS} required username="ann" "canary-2";', "must have the form name=value"),
         (
             SASL + 'sasl.jaas.config=x.PlainLoginModule required username="ann" password="canary-2";',
             "names PlainLoginModule, which is not a login module for SCRAM-SHA-512",
@@ -230,7 +230,7 @@ def test_a_keyring_is_asked_for_service_and_user(tmp_path: Path, monkeypatch: py
     keyring = pytest.importorskip("keyring")
     monkeypatch.setattr(keyring, "get_password", lambda service, user: {("a/b", "ann"): "kept"}.get((service, user)))
     assert password_of(tmp_path, "keyring:a/b/ann") == "kept"
-    with pytest.raises(UsageError, match="holds nothing for bob at a/b") as caught:
+    with pytest.raises(UsageError, match="has no entry for bob at a/b") as caught:
         password_of(tmp_path, "keyring:a/b/bob")
     assert caught.value.hint == "run: keyring set a/b bob"
 
@@ -254,7 +254,7 @@ def test_a_secret_that_others_may_read_is_refused_with_what_to_run(tmp_path: Pat
     held = tmp_path / "password"
     held.write_text("canary-3")
     held.chmod(mode)
-    with pytest.raises(UsageError, match="others than its owner may read or write") as caught:
+    with pytest.raises(UsageError, match="users other than the owner may read or write") as caught:
         password_of(tmp_path, f"file:{held}")
     assert caught.value.hint == f"run: chmod 600 {held}"
 

@@ -82,7 +82,7 @@ def test_a_broker_that_lets_in_without_proof_is_not_trusted(broker: ScriptedBrok
     broker.answer("SaslAuthenticate", pretend)
     error = refused(broker, "SCRAM-SHA-256")
     assert isinstance(error, AccessDenied)
-    assert "without knowing the password" in error.message
+    assert "did not prove that it knows the password" in error.message
     assert broker.count("Metadata") == 0
 
 

@@ -143,7 +143,7 @@ WRONG = {
         "owner: a\ntopics: [{name: c}]\n---\nowner: a\ntopics: [{name: c}]\n",
         "1.yaml:5: topic c is declared twice; first in 1.yaml:2",
     ),
-    "too deep": ("owner: " + "[" * 100_000, "this is n"),
+    "too deep": ("owner: " + "[" * 100_000, "is nested too deeply"),
 }
 
 
@@ -189,7 +189,7 @@ def test_files_and_folders(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match=r"there are no \.yaml"):
         load_state([str(tmp_path / "empty")])
     (tmp_path / "bytes.yaml").write_bytes(b"owner: \xff\n")
-    with pytest.raises(UsageError, match="not text in UTF-8"):
+    with pytest.raises(UsageError, match="not valid UTF-8"):
         load_state([str(tmp_path / "bytes.yaml")])
     (tmp_path / "nothing.yaml").write_text("# later\n")
     with pytest.raises(UsageError, match="nothing is declared"):

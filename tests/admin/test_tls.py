@@ -114,7 +114,7 @@ def test_any_certificate_in_the_truststore_is_trusted(authority: Authority, tmp_
         for trust in stores:
             assert meet(port, ssl_ca_location=trust).cluster_id == "scripted"
         other = authority.intermediate("other").issue("localhost").leaf.cert_chain_pems[0].bytes().decode()
-        assert "not signed by an authority that is trusted here" in refused(port, ssl_ca_pem=other).message
+        assert "not signed by a trusted authority" in refused(port, ssl_ca_pem=other).message
 
 
 def _saved_by_powershell(path: Path) -> Path:
@@ -129,7 +129,7 @@ def test_an_unknown_certificate_is_not_trusted(authority: Authority, broker_iden
         for trust in ({}, {"ssl_ca_location": other.trust}):
             error = refused(port, **trust)
             assert isinstance(error, Unreachable)
-            assert "is not signed by an authority that is trusted here" in error.message
+            assert "is not signed by a trusted authority" in error.message
             assert "ssl.truststore.location" in error.hint
 
 
@@ -137,8 +137,8 @@ def test_a_certificate_for_another_name_is_refused_unless_names_do_not_count(aut
     with listening(authority.issue("kafka.example")) as port:
         error = refused(port, ssl_ca_location=authority.trust)
         assert isinstance(error, Unreachable)
-        assert "its certificate is not for localhost" in error.message
-        assert "its certificate is not for 127.0.0.1" in refused(
+        assert "the broker's certificate is not valid for localhost" in error.message
+        assert "the broker's certificate is not valid for 127.0.0.1" in refused(
             port, host="127.0.0.1", ssl_ca_location=authority.trust
         ).message
         assert meet(port, ssl_ca_location=authority.trust, ssl_endpoint_identification_algorithm="")
@@ -157,7 +157,7 @@ def test_switching_checks_off_is_warned_about() -> None:
 
 def test_an_expired_certificate_is_reported_as_expired(authority: Authority) -> None:
     with listening(authority.issue("localhost", expired=True)) as port:
-        assert "its certificate has expired" in refused(port, ssl_ca_location=authority.trust).message
+        assert "the broker's certificate has expired" in refused(port, ssl_ca_location=authority.trust).message
 
 
 # -- client certificates
@@ -188,10 +188,10 @@ def test_a_broker_refuses_an_unknown_client_certificate(
     with listening(broker_identity, trusted=authority.trust) as port:
         unnamed = refused(port, ssl_ca_location=authority.trust)
         assert isinstance(unnamed, AccessDenied)
-        assert "asks for a certificate of this side" in unnamed.message
+        assert "requires a client certificate" in unnamed.message
         unknown = refused(port, ssl_ca_location=authority.trust, ssl_keystore_location=stranger.pem)
         assert isinstance(unknown, AccessDenied)
-        assert "does not accept the certificate of this side" in unknown.message
+        assert "does not accept the client certificate" in unknown.message
 
 
 @pytest.mark.java
@@ -227,9 +227,9 @@ def keytool(*arguments: object) -> None:
     ("property_", "content", "complaint"),
     [
         ("ssl_truststore_location", None, "cannot be read: no such file"),
-        ("ssl_truststore_location", b"-----BEGIN NOTHING-----", "there is no certificate in it"),
+        ("ssl_truststore_location", b"-----BEGIN NOTHING-----", "contains no certificate"),
         ("ssl_truststore_location", b"nonsense", "neither PEM nor PKCS#12"),
-        ("ssl_truststore_location", b"\xfe\xed\xfe\xed\0\0\0\2", "is no whole JKS store"),
+        ("ssl_truststore_location", b"\xfe\xed\xfe\xed\0\0\0\2", "is not a valid JKS store"),
         ("ssl_keystore_location", b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----", "no private key"),
     ],
 )
@@ -258,7 +258,7 @@ def test_a_key_that_cannot_be_decrypted_is_reported(authority: Authority) -> Non
     for flags, complaint in (
         ({"ssl_keystore_location": us.locked("s3cret")}, "the private key is encrypted"),
         ({"ssl_keystore_location": us.locked("s3cret"), "ssl_key_password": "canary-5"}, "cannot be loaded"),
-        ({"ssl_keystore_location": us.p12("s3cret"), "ssl_keystore_password": "canary-5"}, "its password is another"),
+        ({"ssl_keystore_location": us.p12("s3cret"), "ssl_keystore_password": "canary-5"}, "the password is wrong"),
     ):
         error = refused(1, **trust, **flags)
         assert isinstance(error, UsageError)
@@ -273,9 +273,9 @@ def test_a_key_that_cannot_be_decrypted_is_reported(authority: Authority) -> Non
 @pytest.mark.parametrize(
     ("greeting", "sentence"),
     [
-        (b"HTTP/1.1 400 Bad Request\r\n\r\n", "speaks HTTP, and no TLS"),
+        (b"HTTP/1.1 400 Bad Request\r\n\r\n", "speaks HTTP, not TLS"),
         (b"SSH-2.0-OpenSSH_9.2\r\n", "does not speak TLS"),
-        (b"", "closed the connection when TLS was offered"),
+        (b"", "closed the connection during the TLS handshake"),
     ],
 )
 def test_a_port_without_tls_is_recognised(greeting: bytes, sentence: str) -> None:

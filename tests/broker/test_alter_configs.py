@@ -70,15 +70,15 @@ def test_the_older_request_replaces_the_whole_set(node: Assembled, version: int)
     ("broker", "name", "value", "says"),
     [
         ("", "log.retention.ms", "soon", "log.retention.ms cannot be 'soon': it is not a whole number of 64 bits"),
-        ("", "log.retention.ms", "0", "log.retention.ms cannot be '0': it would delete every record at once"),
+        ("", "log.retention.ms", "0", "log.retention.ms cannot be '0': this value would delete every record at once"),
         ("", "message.max.bytes", "-1", "message.max.bytes cannot be '-1': it must be at least 0"),
         ("1", "log.dirs", "/x", "log.dirs can be changed in the settings file only, with a restart"),
         ("1", "num.partitions", "2", "num.partitions can be changed in the settings file only, with a restart"),
         ("1", "listeners", "PLAINTEXT://:1", "listeners can be changed in the settings file only, with a restart"),
-        ("", "cordoned.log.dirs", "/x", "cordoned.log.dirs is set on one broker at a time; name the broker"),
+        ("", "cordoned.log.dirs", "/x", "cordoned.log.dirs must be set on one broker at a time; name the broker"),
         ("1", "ssl.keystore.type", "PEM", "set for one listener at a time: listener.name.NAME.ssl.keystore.type"),
-        ("7", "message.max.bytes", "5", "This is broker 1; broker 7 changes its own settings"),
-        ("x", "message.max.bytes", "5", "A broker is named by its id, not by 'x'"),
+        ("7", "message.max.bytes", "5", "This is broker 1; send the change to broker 7"),
+        ("x", "message.max.bytes", "5", "A broker must be named by its id, not by 'x'"),
     ],
 )
 def test_what_a_broker_refuses(node: Assembled, broker: str, name: str, value: str, says: str) -> None:
@@ -120,19 +120,19 @@ def test_the_diary_names_what_changed_and_what_has_no_effect(node: Assembled) ->
     change(node, TOPIC, "orders", ("retention.ms", DELETE, None), ("cleanup.policy", SET, "compact"))
     assert node.said("settings") == [
         "Settings of topic orders changed: preallocate=true, retention.ms=7",
-        "preallocate is kept, but this node does not act on it (topic orders)",
+        "preallocate is stored, but this node does not act on it (topic orders)",
         "Settings of all brokers changed: log.cleaner.threads=2",
-        "log.cleaner.threads is kept, but this node does not act on it (all brokers)",
+        "log.cleaner.threads is stored, but this node does not act on it (all brokers)",
         "Settings of broker 1 changed: my.key=(not shown)",
-        "my.key is no setting that this node knows; it is kept, and has no effect (broker 1)",
-        "Settings of topic orders changed: cleanup.policy=compact, retention.ms back to its default",
+        "my.key is an unknown setting; it is stored, but has no effect (broker 1)",
+        "Settings of topic orders changed: cleanup.policy=compact, retention.ms reset to its default",
     ]
 
 
 def test_a_new_or_deleted_topic_is_no_change_of_settings(node: Assembled) -> None:
     create(node, "payments", retention_ms="7", preallocate="true")
     node.ask(DeleteTopicsRequest(topics=[DeleteTopicState(name="payments")]), 6)
-    assert node.said("settings") == ["preallocate is kept, but this node does not act on it (topic payments)"]
+    assert node.said("settings") == ["preallocate is stored, but this node does not act on it (topic payments)"]
 
 
 def test_settings_hold_after_a_restart(node: Assembled) -> None:
@@ -151,7 +151,7 @@ def test_a_value_that_was_stored_unchecked_is_passed_over(tmp_path: Path, monkey
     node.restart()
     assert config(node, TOPIC, "orders", "retention.ms").value == "604800000"
     assert node.settings.integer("message.max.bytes") == 1048588
-    said = [sentence for sentence in node.said("settings") if "passed over" in sentence]
+    said = [sentence for sentence in node.said("settings") if "Ignoring a setting" in sentence]
     assert [sentence.partition(": ")[2].partition(":")[0] for sentence in said] == [
         "message.max.bytes cannot be 'many'",
         "log.retention.ms cannot be '0'",

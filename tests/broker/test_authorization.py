@@ -133,13 +133,15 @@ def test_whoever_creates_a_topic_may_not_read_its_configs_for_that(guarded: Guar
 def test_a_refusal_is_logged_with_its_reason_once_a_minute(guarded: Guarded) -> None:
     guarded.permit(right("READ TOPIC orders"))
     data = TopicProduceData("orders", partition_data=[PartitionProduceData(0, None)])
-    refusal = "User:ann from 10.0.0.9 may not WRITE TOPIC 'orders' (Produce): no ACL for this resource allows it"
+    refusal = (
+        "User:ann from 10.0.0.9 may not WRITE TOPIC 'orders' (Produce): no ACL for this resource allows the operation"
+    )
     for _ in range(4):
         guarded.as_ann(ProduceRequest(acks=1, topic_data=[data]), 9)
     assert guarded.node.said("authorization") == [refusal]
     guarded.node.now_ms += 60_000
     guarded.as_ann(ProduceRequest(acks=1, topic_data=[data]), 9)
-    assert guarded.node.said("authorization")[1:] == [f"{refusal}, 3 times more since the last report"]
+    assert guarded.node.said("authorization")[1:] == [f"{refusal}, 3 more times since the last report"]
 
 
 def test_groups_are_listed_that_may_be_described(guarded: Guarded) -> None:

@@ -90,7 +90,7 @@ def test_a_broker_shows_every_setting_that_apache_shows(node: Assembled) -> None
 
 
 def test_what_has_no_effect_says_so(node: Assembled) -> None:
-    remark = "It is accepted, but this node does not act on it."
+    remark = "The setting is accepted, but this node does not act on it."
     documented = {one.name: one.documentation or "" for one in describe(node, BROKER, "1").configs}
     assert documented["log.cleaner.threads"].endswith(remark)
     assert not documented["message.max.bytes"].endswith(remark)

@@ -51,13 +51,13 @@ def test_an_api_that_is_not_served_closes_the_connection(node: Assembled) -> Non
 def test_a_version_out_of_range_closes_the_connection(node: Assembled) -> None:
     assert node.ask(InitProducerIdRequest(), 6) is None
     [sentence] = node.said("request")
-    assert sentence == "127.0.0.1:50000 asked for InitProducerId in version 6; this node answers 0 to 5"
+    assert sentence == "127.0.0.1:50000 asked for InitProducerId in version 6; this node supports versions 0 to 5"
 
 
 @pytest.mark.parametrize(
     ("key", "version", "says"),
     [
-        (0, 2, "Produce in version 2; this node answers 3 to 13"),
+        (0, 2, "Produce in version 2; this node supports versions 3 to 13"),
         (999, 0, "API 999 (which does not exist)"),
         (1, 3, "Fetch in version 3"),
         (18, 99, ""),

@@ -97,5 +97,5 @@ def test_a_client_cannot_send_one(node: Assembled) -> None:
 
 def test_a_controller_that_refuses_the_node_is_reported() -> None:
 
-    with pytest.raises(WireError, match="refused to take the request"):
+    with pytest.raises(WireError, match="refused the request"):
         response_in(asked_by("User:ann"), EnvelopeResponse(error_code=errors.CLUSTER_AUTHORIZATION_FAILED))

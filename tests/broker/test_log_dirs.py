@@ -303,7 +303,7 @@ def test_a_disk_that_fails_under_the_copy_ends_the_move_alone(
 
     monkeypatch.setattr(future, "write", fail)
     arrive(node)
-    assert "does not move" in node.said("move")[-1]
+    assert "Cannot move" in node.said("move")[-1]
     assert len(records(node)) == 3
     produce(node, batch(1))
 

@@ -94,7 +94,7 @@ def test_a_copy_is_cut_with_its_log() -> None:
     room.unfence(1)
     settle(room, 1_000)
     room.heal()
-    assert any("is cut from offset 15 to 10" in sentence for sentence in room.diary)
+    assert any("is truncated from offset 15 to 10" in sentence for sentence in room.diary)
     settle(room, 500)
     assert home(room, 1) == "/more"
     assert room.nodes[1].records() == room.nodes[2].records() == room.nodes[3].records()

@@ -109,7 +109,7 @@ def test_a_disk_that_fails_at_the_first_use_of_a_log_is_closed_then(tmp_path: Pa
     assert produce(node, b"b") == errors.KAFKA_STORAGE_ERROR
     assert produce(node, b"b", partition=1) == errors.KAFKA_STORAGE_ERROR
     assert any("orders-0 is not served" in sentence for sentence in node.said("disk"))
-    assert any("is closed, and 2 partitions with it" in sentence for sentence in node.said("disk"))
+    assert any("and its 2 partitions are offline" in sentence for sentence in node.said("disk"))
 
 
 class CountingDisk(RealDisk):

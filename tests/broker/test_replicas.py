@@ -92,7 +92,7 @@ def test_old_segments_go_when_their_time_has_come(tmp_path: Path) -> None:
     produce(node, b"b")
     node.pass_time(100_000)
     assert node.broker.replicas.get("orders", 0).log.start_offset == 2
-    assert any("it begins at offset 2 now" in sentence for sentence in node.said("retention")), node.diary
+    assert any("the log now starts at offset 2" in sentence for sentence in node.said("retention")), node.diary
 
 
 def test_a_setting_that_changes_reaches_the_logs_that_run(node: Assembled) -> None:
@@ -180,7 +180,7 @@ def test_a_disk_that_fails_takes_its_partitions_and_no_others(tmp_path: Path) ->
     assert codes[lost.partition] == errors.KAFKA_STORAGE_ERROR
     assert codes[1 - lost.partition] == errors.NONE
     [sentence] = node.said("disk")
-    assert f"The log directory {paths[1]} is closed, and 1 partition with it" in sentence
+    assert f"The log directory {paths[1]} and its 1 partition are offline" in sentence
     node.parts.close()
     assert [(path / ".kafka_cleanshutdown").exists() for path in paths] == [True, False]
 

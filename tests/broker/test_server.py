@@ -281,7 +281,7 @@ def test_a_full_disk_is_told_and_the_next_try_succeeds(live: LiveServer, monkeyp
     assert told(client.receive()[1]).error_code == errors.NONE
     assert told(client.ask(produce(b"kept"), 9)).base_offset == 1
     assert fetched(client.ask(fetch(), 12)) == [b"0", b"kept"]
-    assert live.said("Free space")
+    assert live.said("Free up space")
 
 
 # Faults of ours, and the end.

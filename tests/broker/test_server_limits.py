@@ -32,8 +32,8 @@ def connections(live: LiveServer) -> list[Connection]:
         (b"POST /topics HTTP/1.1\r\n\r\n", "speaks HTTP"),
         (b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "speaks HTTP"),
         (struct.pack(">i", 100 * 1024 * 1024 + 1), "socket.request.max.bytes"),
-        (struct.pack(">i", -1), "which is none"),
-        (struct.pack(">i", 0), "which is none"),
+        (struct.pack(">i", -1), "which is not a valid size"),
+        (struct.pack(">i", 0), "which is not a valid size"),
         (struct.pack(">i", 8) + bytes([0, 18, 0, 3, 0, 0, 0, 1]), "cannot be read"),
         (struct.pack(">i", 30) + b"\0\x12\0\3\0\0\0\1" + b"\xff" * 22, "cannot be read"),
         (struct.pack(">i", 10) + b"\x03\xe7\0\3\0\0\0\1\xff\xff", "999"),
@@ -68,7 +68,7 @@ def test_silence_is_borne_for_a_while_before_the_first_request_and_longer_after_
         assert len(live.server.connections) == 2
         live.pass_time(2_000)
         assert silent.is_closed()
-        assert live.said("said nothing for 10 seconds")
+        assert live.said("sent nothing for 10 seconds")
         assert known.ask(HELLO, 3).error_code == errors.NONE
         live.pass_time(600_001)
         assert known.is_closed()
@@ -202,4 +202,4 @@ def test_a_flood_of_strangers_does_not_fill_the_diary(tmp_path: Path) -> None:
             stranger.close()
         assert len(live.room.diary) == 20
         live.pass_time(10_000)
-        assert live.room.diary[-1] == ("connection", "The same 80 times more within 10 seconds")
+        assert live.room.diary[-1] == ("connection", "80 more entries of this kind were left out within 10 seconds")

@@ -68,7 +68,7 @@ def test_the_first_leader_takes_them_back() -> None:
     room.produce(room.partition.leader)
     room.heal()
     assert max(room.acknowledged) == max(kept) + 1
-    assert sum("were taken back" in sentence for sentence in room.diary) == 1
+    assert sum("were restored" in sentence for sentence in room.diary) == 1
 
 
 def test_they_wait_until_their_replica_leads() -> None:

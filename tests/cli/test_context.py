@@ -229,7 +229,7 @@ def test_an_address_may_begin_with_its_protocol(run: Run, cluster: ScriptedClust
     listed = run("topic", "list", "-b", cluster.bootstrap)
     assert run("topic", "list", "-b", f"PLAINTEXT://{cluster.bootstrap}") == listed
     _, said = run("topic", "list", "-b", f"SASL_SSL://{cluster.bootstrap}", code=2)
-    assert "security.protocol asks for SASL, and sasl.mechanism is not set" in said
+    assert "security.protocol requires SASL, but sasl.mechanism is not set" in said
 
 
 def test_a_relative_path_in_the_file_of_a_context_is_warned_about(run: Run, tmp_path: Path) -> None:

@@ -63,7 +63,7 @@ def test_the_address_is_the_one_line_on_stdout_and_the_data_goes_with_the_node(t
     assert (data / "node-1" / "orders-0").is_dir()
     code, out, err = node.end(signal.SIGTERM)
     assert (code, out) == (0, "")
-    assert "Stopped in order" in err
+    assert "Stopped cleanly" in err
     assert list(tmpdir.iterdir()) == []
 
 
@@ -93,7 +93,7 @@ def test_it_ends_with_the_standard_input_of_its_parent(tmpdir: Path) -> None:
     assert node.address
     code, _, err = node.end()  # closes the pipe
     assert code == 0
-    assert "Stopping in order (the process that started this node has ended)" in err
+    assert "Stopping cleanly (the process that started this node has ended)" in err
     assert list(tmpdir.iterdir()) == []
 
 
@@ -198,5 +198,5 @@ def test_an_input_whose_end_cannot_be_waited_for_is_reported(tmpdir: Path) -> No
         env=environment(None, {"TMPDIR": str(tmpdir)}), text=True, timeout=60, check=False,
     )  # fmt: skip
     assert done.returncode == 2
-    assert "error: the end of standard input cannot be waited for" in done.stderr
+    assert "error: cannot wait for the end of standard input" in done.stderr
     assert list(tmpdir.iterdir()) == []

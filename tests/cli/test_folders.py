@@ -51,7 +51,10 @@ def test_reads_need_no_home(bootstrap: str) -> None:
 def test_what_has_to_be_kept_names_the_variable(bootstrap: str, arguments: tuple[str, ...], variable: str) -> None:
     done = logctl(bootstrap, *arguments)
     assert done.code == 2
-    assert done.err == f"error: there is no home folder\nhint: set HOME, or {variable} to a folder for it\n"
+    assert (
+        done.err
+        == f"error: cannot determine the home folder\nhint: set HOME, or set {variable} to a writable folder\n"
+    )
     assert "homeless" not in logctl(bootstrap, "topic", "list").out
 
 

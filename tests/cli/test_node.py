@@ -100,7 +100,7 @@ def test_a_folder_that_was_not_prepared_is_not_started_on(tmp_path: Path) -> Non
     done = run("node", "start", "--config", str(write_config(tmp_path)))
     assert done.code == 2
     assert f"error: {tmp_path}/data has no meta.properties" in done.err
-    assert "hint: prepare it with `logctl node format --config FILE`" in done.err
+    assert "hint: format the directory with `logctl node format --config FILE`" in done.err
 
 
 def test_a_folder_of_another_node_is_not_started_on(tmp_path: Path) -> None:
@@ -141,7 +141,7 @@ def test_a_config_that_is_not_there(tmp_path: Path) -> None:
 def test_a_folder_is_prepared_for_a_given_cluster(tmp_path: Path) -> None:
     config = write_config(tmp_path)
     done = format_config(config, "--cluster-id", CLUSTER)
-    assert (done.code, done.err) == (0, f"{tmp_path}/data is prepared for node 7 of cluster {CLUSTER}\n")
+    assert (done.code, done.err) == (0, f"{tmp_path}/data is formatted for node 7 of cluster {CLUSTER}\n")
     said = local_nodes.read_properties(tmp_path / "data" / "meta.properties")
     assert (said["cluster.id"], said["node.id"], said["version"]) == (CLUSTER, "7", "1")
 
@@ -152,7 +152,7 @@ def test_preparing_twice_changes_nothing(tmp_path: Path) -> None:
     before = (tmp_path / "data" / "meta.properties").read_bytes()
     done = format_config(config)
     assert done.code == 0
-    assert "was prepared for node 7" in done.err
+    assert "was already formatted for node 7" in done.err
     assert (tmp_path / "data" / "meta.properties").read_bytes() == before
 
 

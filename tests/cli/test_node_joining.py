@@ -185,7 +185,7 @@ def test_a_directory_is_formatted_with_its_first_voters(tmp_path: Path) -> None:
     assert "exclude each other" in both.err
     others = "2@127.0.0.1:9093:3Db5QLSqSZieL3rJBUUegA"
     stranger = run("node", "format", "--config", str(config), "--initial-controllers", others)
-    assert "node 1 is not among the first controllers" in stranger.err
+    assert "node 1 is not among the initial controllers" in stranger.err
     made = run("node", "format", "--config", str(config), "--standalone")
     assert made.code == 0, made.err
     assert (tmp_path / "one" / "__cluster_metadata-0").is_dir(), "the log begins with the voters"

@@ -132,7 +132,7 @@ def test_a_node_in_the_foreground_logs_its_start_and_stop(data: Path, port: int)
     assert kinds[:2] == ["start", "start"]
     assert kinds[-2:] == ["stop", "stop"]
     assert f"Ready at 127.0.0.1:{port}" in node.log_text
-    assert "Created orders with 3 partitions here" in node.log_text
+    assert "Created orders with 3 partitions on this node" in node.log_text
     assert local_nodes.nodes_in(data)[0].state == "stopped"
 
 
@@ -143,7 +143,7 @@ def test_the_log_can_be_written_as_json(data: Path, port: int) -> None:
     assert node.process.wait(30) == 0
     entries = [json.loads(line) for line in node.log_text.splitlines()]
     assert {"time", "kind", "message"} <= set.intersection(*map(set, entries))
-    assert entries[-1]["message"].startswith("Stopped in order in")
+    assert entries[-1]["message"].startswith("Stopped cleanly in")
 
 
 def test_a_node_that_was_killed_comes_back_with_what_it_had(data: Path, port: int) -> None:
@@ -183,7 +183,7 @@ def test_signals_that_arrive_together_stop_in_order(data: Path, port: int) -> No
     node.process.terminate()
     node.process.send_signal(signal.SIGINT)
     assert node.process.wait(30) == 0
-    assert "Stopped in order" in node.log_text
+    assert "Stopped cleanly" in node.log_text
 
 
 def _sent_all_it_can(peer: socket.socket, request: bytes) -> bool:

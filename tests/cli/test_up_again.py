@@ -182,7 +182,7 @@ def test_without_a_home_folder_one_has_to_be_named(arguments: str) -> None:
     env = {name: text for name, text in os.environ.items() if not name.startswith(("HOME", "XDG_", "LOGCTL_"))}
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, env=env, check=False)
     assert done.returncode == 2
-    assert done.stderr.startswith("error: there is no home folder\nhint: set HOME")
+    assert done.stderr.startswith("error: cannot determine the home folder\nhint: set HOME")
 
 
 def test_with_a_folder_that_is_named_no_home_is_needed(data: Path) -> None:

@@ -143,7 +143,7 @@ def test_a_directory_that_takes_no_more_gives_its_leaders_away(trouble: Any, tmp
             wait_until(partial(has_left, nodes, hit), "others to lead and be in sync")
             assert describe(nodes[1])[1 - hit] == (1, [1, 2, 3]), "the other directory is as before"
             assert directory_errors(nodes[1]) == {str(log_dir): errors.NONE, str(extra): errors.KAFKA_STORAGE_ERROR}
-            assert f"The log directory {extra} is closed" in nodes[1].diary
+            assert f"The log directory {extra} and its" in nodes[1].diary
             assert read(nodes, hit) == list(range(RECORDS))
             nodes[1].kill()
             given.end()
@@ -158,7 +158,7 @@ def test_a_node_whose_only_directory_takes_no_more_stops_and_others_go_on(tmp_pa
         resource.prlimit(nodes[1].pid, resource.RLIMIT_FSIZE, (ROOM_BYTES, ROOM_BYTES))
         produce(nodes, 0)
         wait_until(partial(has_left, nodes, 0), "others to lead and be in sync")
-        wait_until(lambda: "The metadata log cannot be kept" in nodes[1].diary, "it to say why it stops")
+        wait_until(lambda: "The metadata log cannot be written" in nodes[1].diary, "it to say why it stops")
         assert read(nodes, 0) == list(range(RECORDS))
         nodes[1].kill()
         nodes[1].start()

@@ -104,7 +104,7 @@ def test_the_last_in_sync_member_does_not_lead_without_what_it_had(room: Acciden
     room.nodes[last].start()
     logged = room.nodes[last].diary[logged_before:]
     is_rate_limited = logged.count(" recovery ") >= LINES_PER_SECOND  # __consumer_offsets alone has as many partitions
-    assert f"{room.topic}-0 lacks what it held" in logged or is_rate_limited
+    assert f"{room.topic}-0 has lost data" in logged or is_rate_limited
     room.nodes[behind].start()
     assert_led_by_nobody(room, last)
     room.nodes[last].kill()
@@ -143,7 +143,7 @@ def test_a_voter_that_lost_its_directory_elects_nobody(tmp_path: Path) -> None:
         back = [Thread(target=nodes[one].start) for one in (emptied, behind)]
         for one in back:
             one.start()
-        tries = "asks whether it would be elected"
+        tries = "starts a pre-vote"
         wait_until(lambda: nodes[behind].diary[before:].count(tries) >= 3, "the one that is behind to try")
         assert f"Node {behind} leads" not in nodes[behind].diary[before:]
         nodes[leader].start()

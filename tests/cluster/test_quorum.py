@@ -72,7 +72,7 @@ def test_a_process_that_ends_is_missed_before_its_session_is_over(nodes: dict[in
     leader = asked(nodes).leader_id
     follower = leader % 3 + 1
     nodes[follower].kill()
-    wait_until(lambda: "it is fenced" in nodes[leader].diary, "the broker to be fenced")
+    wait_until(lambda: "the broker is fenced" in nodes[leader].diary, "the broker to be fenced")
     assert f"No process listens at the address of broker {follower}" in nodes[leader].diary
 
 

@@ -92,13 +92,13 @@ def test_a_second_process_with_the_same_id_waits_and_disturbs_nobody(
         says(diary, "another node runs with this node.id")
         assert_all_is_well(room)
     assert "Ready at" not in diary.read_text()
-    assert "it is fenced" not in "".join(node.diary for node in room.nodes.values())
+    assert "the broker is fenced" not in "".join(node.diary for node in room.nodes.values())
 
 
 def test_a_node_that_knows_other_voters_is_told_so(room: Accidents, tmp_path: Path) -> None:
     stranger = f"{room.nodes[1].settings['controller.quorum.voters']},4@127.0.0.1:{free_port()}"
     with beginning(tmp_path, room.nodes[3], 4, controller_quorum_voters=stranger) as diary:
-        says(diary, "disagree about who votes")
+        says(diary, "disagree about the voters")
         assert_all_is_well(room)
 
 

@@ -115,7 +115,7 @@ def test_a_node_restarts_with_the_stores_that_were_set_while_it_ran(folder, tmp_
     assert "put the file back" in folder.manage("node", "start", 2, "--detach", code=2)
     (new / "away").rename(new / "ca.pem")
     assert "is ready" in folder.manage("node", "start", 2, "--detach")
-    assert "is no setting" not in folder.log(2)
+    assert "is an unknown setting" not in folder.log(2)
 
 
 @pytest.mark.java

@@ -55,13 +55,13 @@ def test_a_level_falls_when_it_is_asked_for_as_a_downgrade(cluster: Cluster) -> 
 @pytest.mark.parametrize(
     ("wanted", "says"),
     [
-        (("metadata.version", 34, 1), "this controller runs levels 7 to 33"),
-        (("metadata.version", 6, 3), "this controller runs levels 7 to 33"),
-        (("metadata.version", 24, 1), "must be asked for as a downgrade"),
+        (("metadata.version", 34, 1), "this controller supports levels 7 to 33"),
+        (("metadata.version", 6, 3), "this controller supports levels 7 to 33"),
+        (("metadata.version", 24, 1), "must be requested as a downgrade"),
         (("metadata.version", 24, 2), "could not hold everything"),
         (("metadata.version", 24, 3), "could not hold everything"),
         (("metadata.version", 33, 9), "there is no upgrade type 9"),
-        (("share.version", 1, 1), "this engine does not serve the feature"),
+        (("share.version", 1, 1), "this engine does not support the feature"),
         (("kraft.version", 1, 1), "there is no such feature"),
         (("no.such", 1, 1), "there is no such feature"),
     ],
@@ -76,9 +76,9 @@ def test_what_is_refused_refuses_the_whole(cluster: Cluster, wanted: tuple[str, 
 
 def test_every_broker_must_be_able_to_run_it(cluster: Cluster) -> None:
     cluster.decide(start_broker, registration(2, features=both(metadata=28, group=0)))
-    with pytest.raises(WireError, match="broker 2 runs levels 7 to 28"):
+    with pytest.raises(WireError, match="broker 2 supports levels 7 to 28"):
         update(cluster, ("metadata.version", 33, 1))
-    with pytest.raises(WireError, match="broker 2 runs levels 0 to 0"):
+    with pytest.raises(WireError, match="broker 2 supports levels 0 to 0"):
         update(cluster, ("group.version", 1, 1))
 
 

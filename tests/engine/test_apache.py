@@ -151,7 +151,7 @@ def test_artifacts_that_are_not_whole_any_more_are_named_and_fetched_anew(tools:
     maven(tools, 'mkdir -p "$out"; echo text > "$out/one.jar"; echo text > "$out/two.jar"')
     [one, two] = apache.artifacts()
     two.unlink()
-    with pytest.raises(OperationFailed, match=r"is not whole: two\.jar is missing") as refusal:
+    with pytest.raises(OperationFailed, match=r"is incomplete: two\.jar is missing") as refusal:
         apache.artifacts()
     assert "logctl engine install apache" in refusal.value.hint
     one.write_text("t")
@@ -177,7 +177,7 @@ def test_a_distribution_is_registered_under_its_version(tools: Path, tmp_path: P
     assert apache.artifacts("4.2.0") == [libs / "kafka-clients-4.2.0.jar"]
     assert [one.version for one in apache.all_installed()] == ["4.2.0"]
     (libs / "kafka-clients-4.2.0.jar").unlink()
-    with pytest.raises(OperationFailed, match=r"is not whole: .* is not an unpacked Apache Kafka distribution"):
+    with pytest.raises(OperationFailed, match=r"is incomplete: .* is not an unpacked Apache Kafka distribution"):
         apache.artifacts("4.2.0")
 
 
@@ -187,7 +187,7 @@ def test_a_distribution_is_registered_under_its_version(tools: Path, tmp_path: P
 @pytest.mark.parametrize(
     ("log", "decisive"),
     [
-        ("", "it logged nothing"),
+        ("", "the node logged nothing"),
         ("[now] INFO starting\n[now] INFO stopped\n", "[now] INFO stopped"),
         ("[now] INFO a\n[now] ERROR gave up (kafka.Kafka$)\n[now] INFO b", "[now] ERROR gave up (kafka.Kafka$)"),
         (

@@ -91,16 +91,16 @@ def test_nodes_that_run_decide_how_the_others_start() -> None:
     [
         ({"nodes": 1}, "this cluster has 2 nodes, and --nodes 1 would leave some out"),
         ({"controllers": "separate"}, "the controllers of this cluster are combined"),
-        ({"controllers": "none"}, "--controllers is combined or separate"),
+        ({"controllers": "none"}, "--controllers must be combined or separate"),
         ({"version": "latest"}, "'latest' is not a version of Apache Kafka"),
         ({"heap": "much"}, "--heap 'much' is not a size"),
-        ({"port": 65535}, "2 nodes from port 65535 on go beyond the last port"),
+        ({"port": 65535}, "2 nodes starting at port 65535 would exceed the highest port"),
         (
             {"settings": [ConfigFileEntry("node.id", "3", "-c node.id")]},
-            "-c node.id: node.id is decided by `logctl up`",
+            "-c node.id: node.id is set by `logctl up`",
         ),
         ({"settings": [ConfigFileEntry("num.partition", "3", "-c x")]}, "-c x: there is no setting 'num.partition'"),
-        ({"settings": [ConfigFileEntry("flush", "os", "-c x")]}, "flush is a setting of the bundled engine alone"),
+        ({"settings": [ConfigFileEntry("flush", "os", "-c x")]}, "flush is a setting of the bundled engine only"),
     ],
 )
 def test_impossible_layouts_are_refused(wish: dict[str, Any], says: str) -> None:

@@ -27,9 +27,9 @@ def test_the_standard_authorizer_enforces_acls() -> None:
 def test_without_it_everything_is_allowed_and_what_has_no_effect_is_reported() -> None:
     settings = node(None, users="User:root")
     assert settings.authorizer() is None
-    assert settings.remarks == ["node.yaml:1: super.users is for an authorizer, and this node has none"]
+    assert settings.remarks == ["node.yaml:1: super.users has no effect, because this node has no authorizer"]
 
 
 def test_a_super_user_without_a_type_is_refused() -> None:
-    with pytest.raises(UsageError, match=r"node.yaml:1: super.users names 'root', which is no principal"):
+    with pytest.raises(UsageError, match=r"node.yaml:1: super.users names 'root', which is not a principal"):
         node(users="User:a;root")

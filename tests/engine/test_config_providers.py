@@ -52,8 +52,8 @@ def test_each_provider_of_apache_puts_its_value_in_place(place: Path) -> None:
     ("text", "says"),
     [
         ("${env:NO_SUCH}/a", "log.dirs refers to ${env:NO_SUCH}, but the environment variable NO_SUCH is not set"),
-        ("${env:SECRET}", "allowlist.pattern does not let it be read"),
-        ("${env:/etc:DATA}", "the environment has no paths"),
+        ("${env:SECRET}", "allowlist.pattern does not allow the variable"),
+        ("${env:/etc:DATA}", "the environment provider does not accept a path"),
         ("${file:PLACE/place.properties:zone}", "place.properties has no zone"),
         ("${file:PLACE/none:zone}", "none cannot be read: no such file or directory"),
         ("${vault:DATA}", "config.providers does not name 'vault'"),
@@ -73,7 +73,7 @@ def test_files_are_read_below_the_allowed_paths_only(place: Path) -> None:
     reference = f"${{file:{place}/place.properties:rack}}"
     assert settings(bounded, broker_rack=reference).text("broker.rack") == "r1"
     bounded["config.providers.file.param.allowed.paths"] = f"{place}/other"
-    with pytest.raises(UsageError, match=r"allowed\.paths does not let it be read"):
+    with pytest.raises(UsageError, match=r"allowed\.paths does not allow the path"):
         settings(bounded, broker_rack=f"${{file:{place}/other/../place.properties:rack}}")
 
 

@@ -74,7 +74,7 @@ def test_a_consumer_under_test_meets_a_real_broker(mode: str) -> None:
         with closing(consumer(node, topic)) as reader:
             assert read(reader, 2) == [b"one", b"two"]
         assert f"Ready at {node.bootstrap_servers}" in node.diary
-    assert f"Created {topic} with 1 partition here" in node.diary
+    assert f"Created {topic} with 1 partition on this node" in node.diary
 
 
 def test_several_nodes_are_independent() -> None:
@@ -172,12 +172,12 @@ def test_a_port_in_use_is_reported_with_the_log(mode: str) -> None:
             Node(mode=mode, port=port).start()
     message = str(caught.value)
     assert f"the node did not start: cannot listen on 127.0.0.1:{port}: Address already in use" in message
-    assert "\nits log ends:\n" in message
+    assert "\nthe node's log ends:\n" in message
     assert "Node 1 of cluster" in message
 
 
 def test_a_mode_that_does_not_exist_is_refused() -> None:
-    with pytest.raises(UsageError, match="in a process or in a thread, not in 'container'"):
+    with pytest.raises(UsageError, match="must be 'process' or 'thread', not 'container'"):
         Node(mode="container")
 
 

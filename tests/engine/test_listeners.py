@@ -203,7 +203,7 @@ def test_certificates_are_loaded_anew_when_their_file_or_setting_changes(listene
     assert served(listeners, "SASL_SSL") == before, "the other listeners have the general keystore"
     shown = served(listeners, "SSL")
     keystore.write_bytes(b"no certificate")
-    settles(lambda: "The listener stays as it was" in listeners.node.diary, True)
+    settles(lambda: "The listener is unchanged" in listeners.node.diary, True)
     assert served(listeners, "SSL") == shown
     listeners.authority.issue("localhost").p12(PASSWORD).rename(keystore)
     settles(lambda: served(listeners, "SSL") != shown, True)
@@ -287,7 +287,7 @@ def test_controllers_cannot_use_passwords_that_lie_in_the_metadata() -> None:
 
 
 def test_a_listener_with_tls_needs_a_certificate() -> None:
-    with pytest.raises(UsageError, match="listener SSL speaks TLS and has no certificate"):
+    with pytest.raises(UsageError, match="listener SSL uses TLS but has no certificate"):
         settings(listeners="SSL://127.0.0.1:9092")
 
 

@@ -53,7 +53,7 @@ def test_stopped_nodes_take_other_ports_for_clients(tmp_path: Path) -> None:
     moved = at_port(layout, 24200)
     assert [member.port for member in moved.members] == [24200, 24201, 24202]
     assert moved.bootstrap_servers == layout.bootstrap_servers
-    with pytest.raises(UsageError, match="go beyond the last port"):
+    with pytest.raises(UsageError, match="would exceed the highest port"):
         at_port(layout, 65534)
 
 

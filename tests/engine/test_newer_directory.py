@@ -36,9 +36,12 @@ def node(tmp_path: Path) -> Node:
 @pytest.mark.parametrize(
     ("record", "sentence"),
     [
-        (FeatureLevelRecord(name="metadata.version", feature_level=34), r"metadata\.version is 34, this version reads"),
+        (
+            FeatureLevelRecord(name="metadata.version", feature_level=34),
+            r"metadata\.version is 34, but logctl reads only",
+        ),
         (FeatureLevelRecord(name="share.version", feature_level=3), r"share\.version is at level 3"),
-        (UnknownRecord(40, 0, b"?"), "of type 40, which this version does not know"),
+        (UnknownRecord(40, 0, b"?"), "of type 40, which logctl does not know"),
     ],
 )
 def test_it_is_left_as_it_is(node: Node, record: object, sentence: str) -> None:

@@ -121,4 +121,4 @@ def test_a_node_that_does_not_start_fails_the_test_with_the_reason(tmp_path: Pat
     done = suite.run("--kafka-setting", "num.partition=4")
     assert "settings['num.partition']: there is no setting 'num.partition'" in done.stdout
     assert "1 error" in done.stdout
-    assert "it is written as NAME=VALUE" in suite.run("--kafka-setting", "num.partitions").stdout
+    assert "must have the form NAME=VALUE" in suite.run("--kafka-setting", "num.partitions").stdout

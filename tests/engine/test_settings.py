@@ -43,15 +43,15 @@ def test_a_value_has_the_type_of_its_setting() -> None:
         ("num.partitions", "0", "num.partitions cannot be '0': it must be at least 1"),
         ("num.partitions", "9999999999", "num.partitions cannot be '9999999999': it is not a whole number of 32 bits"),
         ("auto.create.topics.enable", "yes", "auto.create.topics.enable cannot be 'yes': it must be true or false"),
-        ("log.retention.ms", "0", "log.retention.ms cannot be '0': it would delete every record at once"),
-        ("log.retention.minutes", "0", "log.retention.minutes cannot be '0': it would delete every record"),
-        ("log.retention.hours", "0", "log.retention.hours cannot be '0': it would delete every record"),
+        ("log.retention.ms", "0", "log.retention.ms cannot be '0': this value would delete every record at once"),
+        ("log.retention.minutes", "0", "log.retention.minutes cannot be '0': this value would delete every record"),
+        ("log.retention.hours", "0", "log.retention.hours cannot be '0': this value would delete every record"),
         ("log.cleanup.policy", "delete,burn", "log.cleanup.policy cannot be 'delete,burn': it must be made of compact"),
         ("log.cleaner.min.cleanable.ratio", "1.5", "log.cleaner.min.cleanable.ratio cannot be '1.5': it must"),
         ("listeners", "localhost:9092", "'localhost:9092' is not NAME://host:port"),
-        ("listeners", "SSL://localhost:9092", "listener SSL speaks TLS and has no certificate"),
-        ("process.roles", "controller", "a node that is no broker has only the listeners of"),
-        ("process.roles", "broker", "this node has no vote, and nothing says where the quorum is"),
+        ("listeners", "SSL://localhost:9092", "listener SSL uses TLS but has no certificate"),
+        ("process.roles", "controller", "a node without the broker role may have only the listeners in"),
+        ("process.roles", "broker", "this node is not a controller, and no address of the quorum is set"),
         ("controller.quorum.voters", "2@b:9093,3@c:9093", "this node (-1) is not among the voters"),
         ("controller.quorum.voters", "1:a:9093", "'1:a:9093' is not ID@HOST:PORT"),
     ],
@@ -76,15 +76,15 @@ def test_a_file_for_other_versions_works_and_unused_settings_are_reported() -> N
     )
     assert given.remarks == [
         "server.properties:1: there is no setting 'zookeeper.connect'; it is ignored "
-        "(settings carry the names of Apache Kafka 4.4)",
+        "(use the setting names of Apache Kafka 4.4)",
         "server.properties:2: there is no setting 'num.partition'; it is ignored (did you mean num.partitions?)",
-        "server.properties:3: super.users is for an authorizer, and this node has none",
+        "server.properties:3: super.users has no effect, because this node has no authorizer",
     ]
     assert given.integer("num.partitions") == 1
 
 
 def test_a_topic_setting_is_refused_with_the_broker_setting_behind_it() -> None:
-    hint = "retention.ms belongs to topics; the default for all topics is log.retention.ms"
+    hint = "retention.ms is a topic setting; the default for all topics is log.retention.ms"
     assert complaint("retention.ms", "1000").hint == hint
 
 
@@ -126,13 +126,13 @@ def test_a_listener_reachable_from_outside_is_reported() -> None:
     given = settings(listeners="PLAINTEXT://0.0.0.0:9092", advertised_listeners="PLAINTEXT://logs.example:9092")
     [said] = given.remarks
     assert said.startswith("listener PLAINTEXT at 0.0.0.0:9092 is open to the outside, without a login")
-    assert "to require one: listeners=SASL_SSL://0.0.0.0:9092" in said
+    assert "to require a login, set listeners=SASL_SSL://0.0.0.0:9092" in said
 
 
 @pytest.mark.parametrize("host", ["0.0.0.0", "[::]"])
 def test_a_wildcard_address_cannot_be_advertised(host: str) -> None:
     error = complaint("listeners", f"PLAINTEXT://{host}:9092")
-    assert error.message.startswith(f"node.yaml:7: nobody can reach PLAINTEXT at {host}:9092")
+    assert error.message.startswith(f"node.yaml:7: listener PLAINTEXT cannot advertise {host}:9092")
     assert "advertised.listeners=PLAINTEXT://HOST:9092" in error.hint
     assert settings(listeners="PLAINTEXT://:9092").advertised[0].host == "", "the machine's name is advertised"
 
@@ -187,8 +187,8 @@ def test_a_yaml_file_may_nest_and_list(tmp_path: Path) -> None:
     ("name", "text", "says"),
     [
         ("node.yaml", "node.id: [1\n", "node.yaml:2: "),
-        ("node.yaml", "- node.id\n", "node.yaml:1: settings are lines of `name: value`"),
-        ("node.yaml", "log.dirs: [[/a]]\n", "node.yaml:1: log.dirs is a list of plain texts"),
+        ("node.yaml", "- node.id\n", "node.yaml:1: settings must be lines of `name: value`"),
+        ("node.yaml", "log.dirs: [[/a]]\n", "node.yaml:1: log.dirs must be a list of strings"),
     ],
 )
 def test_a_file_that_does_not_parse_is_refused_with_its_line(tmp_path: Path, name: str, text: str, says: str) -> None:
@@ -204,14 +204,14 @@ def test_a_file_that_is_not_there_or_is_no_text_is_refused(tmp_path: Path) -> No
         read_config(str(tmp_path / "none.yaml"))
     binary = tmp_path / "node.yaml"
     binary.write_bytes(b"node.id: \xff\n")
-    with pytest.raises(UsageError, match="is not text in UTF-8"):
+    with pytest.raises(UsageError, match="is not valid UTF-8"):
         read_config(str(binary))
 
 
 @pytest.mark.parametrize(
     ("voters", "says"),
     [
-        ("1@a:9093,2@b:9093", "there are 2 voters, but no listener is open to them"),
+        ("1@a:9093,2@b:9093", "there are 2 voters, but this node has no controller listener"),
         ("1@a:9093,1@b:9093", "a node is named twice"),
     ],
 )

@@ -19,7 +19,7 @@ def test_what_is_given_later_wins_and_the_rest_stays() -> None:
     assert after.settings == {"a": "3", "b": "2"}
     assert after.of(4) == {"a": "3", "b": "2", "rack": "x"}, "for all nodes means also for node 4"
     assert after.without(["b", "rack"]) == StartOptions(settings={"a": "3"})
-    with pytest.raises(UsageError, match="--unset c: the folder remembers no such setting"):
+    with pytest.raises(UsageError, match="--unset c: no such setting is saved in the data folder"):
         before.without(["c"])
 
 

@@ -42,5 +42,5 @@ def test_a_document_comes_in_any_unicode_encoding(encoding: str) -> None:
 
 
 def test_a_document_that_ends_in_the_middle_of_a_character_is_refused() -> None:
-    with pytest.raises(UsageError, match="not whole text in UTF-16"):
+    with pytest.raises(UsageError, match="not valid UTF-16"):
         fed(Documents("a.jsonl", unheard), "a".encode("utf-16") + b"\x00\xdc\x00\x00")

@@ -21,9 +21,9 @@ def test_the_encoding_and_the_ends_of_lines_do_not_matter(encoding: str, end: st
 @pytest.mark.parametrize(
     ("data", "complaint"),
     [
-        (b"one\ntwo \xfc\n", r"a\.txt, line 2: the byte 0xfc is not text in UTF-8"),
-        (b"\xff\xfea\x00b", r"a\.txt: this is not whole text in UTF-16"),
-        (b"one\ntwo\x00\x01\x02three", r"a\.txt, line 2: this is not a text file: there is a zero byte in it"),
+        (b"one\ntwo \xfc\n", r"a\.txt, line 2: the byte 0xfc is not valid UTF-8"),
+        (b"\xff\xfea\x00b", r"a\.txt: the file is not valid UTF-16"),
+        (b"one\ntwo\x00\x01\x02three", r"a\.txt, line 2: this is not a text file: it contains a zero byte"),
     ],
 )
 def test_what_cannot_be_decoded_is_refused_with_the_cause(data: bytes, complaint: str) -> None:
@@ -37,7 +37,7 @@ def test_a_format_may_prescribe_its_old_encoding() -> None:
 
 @pytest.mark.parametrize("data", [b"\x93quoted\x94", "Söhne".encode() + b" M\xfcller", "口横焙".encode("gbk")])
 def test_another_code_page_is_not_taken_for_it(data: bytes) -> None:
-    with pytest.raises(UsageError, match=r"a\.properties, line 1: the byte 0x\w\w is not text in UTF-8"):
+    with pytest.raises(UsageError, match=r"a\.properties, line 1: the byte 0x\w\w is not valid UTF-8"):
         decoded(data, "a.properties", legacy="iso-8859-1")
 
 

@@ -33,7 +33,7 @@ def test_an_error_in_a_setting_has_its_position_once() -> None:
 
 @pytest.mark.parametrize(
     ("text", "message"),
-    [("- " * 200, "nested too deeply"), (DOUBLING, "alias"), ("&a {b: *a}", "alias"), ("<<: 1", "merges a mapping")],
+    [("- " * 200, "nested too deeply"), (DOUBLING, "alias"), ("&a {b: *a}", "alias"), ("<<: 1", "needs a mapping")],
     ids=["deep", "doubling", "cycle", "scalar"],
 )
 def test_yaml_that_cannot_be_unfolded_is_refused(text: str, message: str) -> None:

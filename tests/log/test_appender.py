@@ -356,7 +356,7 @@ class TestWhenTheDiskRefuses:
             log.write()
         assert caught.value.is_full
         assert caught.value.path == f"{PATH}/{0:020d}.log"
-        assert "Free space" in caught.value.hint
+        assert "Free up space" in caught.value.hint
         assert (log.end_offset, log.written_end) == (2, 2)
         assert offsets(stored(log)) == [0, 1]
         assert disk.file_size(f"{PATH}/{0:020d}.log") == log.size_bytes
@@ -396,7 +396,7 @@ class TestWhenTheDiskRefuses:
         with pytest.raises(DiskFault):
             log.flush()
         assert log.flushed_end == 0
-        assert "takes no more writes" in refusal(log, batch(1)).message
+        assert "accepts no more writes" in refusal(log, batch(1)).message
         log.flush()
         assert log.flushed_end == 0, "a later flush proves nothing"
         with pytest.raises(DiskFault):

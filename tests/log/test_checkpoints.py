@@ -34,14 +34,14 @@ def test_a_missing_one_is_empty_and_so_is_one_of_no_bytes(tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     ("content", "reason"),
     [
-        (b"1\n0\n", "its version is not 0"),
-        (b"0\n", "does not say how many"),
-        (b"0\nx\n", "does not say how many"),
-        (b"0\n2\norders 0 5\n", "2 lines are announced, 1 are there"),
-        (b"0\n1\norders 0 5\norders 1 5\n", "1 lines are announced, 2 are there"),
+        (b"1\n0\n", "the file's version is not 0"),
+        (b"0\n", "the line count is missing"),
+        (b"0\nx\n", "the line count is missing"),
+        (b"0\n2\norders 0 5\n", "expected 2 lines, found 1"),
+        (b"0\n1\norders 0 5\norders 1 5\n", "expected 1 lines, found 2"),
         (b"0\n1\norders 0\n", "does not have 3 fields"),
         (b"0\n1\norders zero 5\n", "invalid literal"),
-        (b"\xff\xfe\0", "it is not text"),
+        (b"\xff\xfe\0", "the file is not text"),
     ],
 )
 def test_a_damaged_one_is_set_aside(tmp_path: Path, content: bytes, reason: str) -> None:

@@ -66,5 +66,5 @@ def test_the_file() -> None:
     assert reigns().encode() == b"0\n3\n1 0\n3 10\n4 25\n"
     assert LeaderEpochs.decode(reigns().encode()).entries == reigns().entries
     for damaged in (b"0\n2\n3 10\n1 20\n", b"0\n2\n1 20\n3 10\n", b"0\n1\n1\n"):
-        with pytest.raises(ValueError, match=r"do not rise|does not have 2 fields"):
+        with pytest.raises(ValueError, match=r"not in increasing order|does not have 2 fields"):
             LeaderEpochs.decode(damaged)

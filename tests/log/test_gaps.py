@@ -90,7 +90,7 @@ def test_without_any_trace_of_compaction_a_gap_is_a_loss(folder: Path, note: str
     compact(DISK, folder, ends_of_segments(folder))
     (folder.parent / "cleaner-offset-checkpoint").write_text(f"0\n1\n{note}")
     assert suspected(folder)
-    assert "compaction has not come so far" in opened(folder, clean=False).notes[0]
+    assert "compaction does not explain the gap" in opened(folder, clean=False).notes[0]
 
 
 def lose_a_segment(folder: Path) -> str:

@@ -100,4 +100,4 @@ def test_damaged_copies_are_left_unchanged(tmp_path: Path) -> None:
     log = real_log(tmp_path, config=COMPACTED, clean=False)
     assert offsets(stored(log)) == before
     assert swap.exists()
-    assert any("was not touched" in note for note in log.notes)
+    assert any("were left unchanged" in note for note in log.notes)

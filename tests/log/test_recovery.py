@@ -148,7 +148,7 @@ class TestTornWrites:
         Path(lost.path(".log")).unlink()
         again = after_a_crash(tmp_path)
         assert again.end_offset == lost.base
-        assert any(f"begins at offset {log.segments[3].base} where {lost.base} is due" in note for note in again.notes)
+        assert any(f"begins at offset {log.segments[3].base} instead of {lost.base}" in note for note in again.notes)
 
     def test_a_segment_that_is_no_segment(self, tmp_path: Path) -> None:
         log = busy(tmp_path)
@@ -191,7 +191,7 @@ class TestSmallFiles:
         stray.write_bytes(bytes(8))
         again = real_log(tmp_path, config=SMALL)
         assert stray.with_name(stray.name + ".damaged").exists()
-        assert "Its segment is missing" in again.notes[0]
+        assert "The segment of this file is missing" in again.notes[0]
 
     def test_removals_that_were_under_way_are_finished(self, tmp_path: Path) -> None:
         log = busy(tmp_path)
@@ -208,6 +208,6 @@ def test_a_start_offset_behind_the_end_begins_anew(tmp_path: Path) -> None:
     busy(tmp_path)
     again = after_a_crash(tmp_path, log_start_offset=5000)
     assert (again.start_offset, again.end_offset) == (5000, 5000)
-    assert "it begins anew" in again.notes[-1]
+    assert "reset to empty" in again.notes[-1]
     append(again, batch(1), epoch=3)
     assert read_header(stored(again)[0]).base_offset == 5000

@@ -60,7 +60,7 @@ def test_an_intact_log_gives_no_finding(folder: Path) -> None:
 
 @pytest.mark.parametrize(
     ("harm", "says"),
-    [(rot, "does not match its checksum at position 0"), (shorten, "there is nothing between offset 5 and 6")],
+    [(rot, "does not match its checksum at position 0"), (shorten, "the records between offset 5 and 6 are missing")],
 )
 def test_a_finding_is_confirmed_by_the_log(folder: Path, harm: Callable[[Path], None], says: str) -> None:
     harm(segment(folder, 4))
@@ -72,7 +72,7 @@ def test_a_finding_is_confirmed_by_the_log(folder: Path, harm: Callable[[Path], 
 def test_a_missing_segment_is_found(folder: Path) -> None:
     segment(folder, 4).unlink()
     [found] = suspicions(folder)
-    assert "there is nothing between offset 4 and 6" in opened(folder).damage_at(*found)
+    assert "the records between offset 4 and 6 are missing" in opened(folder).damage_at(*found)
     for path in folder.glob(f"{4:020}.*"):
         path.unlink()
     assert suspicions(folder), "compaction has not come so far"

@@ -59,7 +59,7 @@ def test_a_mechanism_without_its_settings_is_left_out_unless_it_is_the_only_one(
 
 def test_oauth_needs_an_audience(credentials):
     changed = {"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.expected.audience": ""}
-    with pytest.raises(UsageError, match="tokens for other services would pass"):
+    with pytest.raises(UsageError, match="tokens for other services would be accepted"):
         listener(credentials.of_listener("SASL_PLAINTEXT") | changed)
 
 

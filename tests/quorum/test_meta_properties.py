@@ -115,8 +115,8 @@ def test_a_directory_of_another_cluster_or_node_is_left_alone(
     [
         ("", "version, cluster.id, node.id, directory.id is missing"),
         ("version=1\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "cluster.id is missing"),
-        ("version=2\ncluster.id=c\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "its version is 2"),
-        ("version=1\ncluster.id=c\nnode.id=one\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "node.id is 'one'"),
+        ("version=2\ncluster.id=c\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "the file's version is 2"),
+        ("version=1\ncluster.id=c\nnode.id=one\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "node.id 'one' is invalid"),
         ("version=1\ncluster.id=\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "cluster.id is empty"),
         ("version=1\ncluster.id=c\nnode.id=1\ndirectory.id=short\n", "not an identifier"),
         ("garbage", "not of the form name=value"),
@@ -133,7 +133,7 @@ def test_a_damaged_identity_is_refused_and_left_unchanged(tmp_path: Path, text: 
 
 
 def test_a_directory_without_identity_must_be_prepared_first(tmp_path: Path) -> None:
-    with pytest.raises(UsageError, match="has not been prepared"):
+    with pytest.raises(UsageError, match="has not been formatted"):
         open_directories(DISK, [str(tmp_path)])
 
 

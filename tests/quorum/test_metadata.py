@@ -468,7 +468,9 @@ def test_a_newer_metadata_version_is_refused_untouched(tmp_path: Path) -> None:
     node = running(tmp_path)
     append_raw(node, FeatureLevelRecord(name="metadata.version", feature_level=34))
     before = node.files()
-    with pytest.raises(OperationFailed, match=r"metadata\.version is 34, this version reads up to 4\.4-IV2") as refusal:
+    with pytest.raises(
+        OperationFailed, match=r"metadata\.version is 34, but logctl reads only up to 4\.4-IV2"
+    ) as refusal:
         node.open()
     assert "Nothing was changed" in refusal.value.hint
     assert node.files() == before
@@ -553,10 +555,10 @@ def test_a_voter_named_in_the_log_leads_and_stays_in_the_voter_set(tmp_path: Pat
 @pytest.mark.parametrize(
     ("record", "controls", "sentence"),
     [
-        (UnknownRecord(99, 0, b"?"), [], "of type 99, which this version does not know"),
+        (UnknownRecord(99, 0, b"?"), [], "of type 99, which logctl does not know"),
         (UnknownRecord(3, 9, b"?"), [], "PartitionRecord is written in version 9"),
         (NoOpRecord(), [ControlRecord(5, KRaftVersionRecord(kraft_version=2))], r"kraft\.version is 2"),
-        (NoOpRecord(), [ControlRecord(77, UnknownRecord(77, -1, b"\0\0"))], "control record is of kind 77"),
+        (NoOpRecord(), [ControlRecord(77, UnknownRecord(77, -1, b"\0\0"))], "control record is of type 77"),
     ],
 )
 def test_a_snapshot_that_needs_a_newer_version_is_not_taken_for_a_damaged_one(
@@ -570,7 +572,7 @@ def test_a_snapshot_that_needs_a_newer_version_is_not_taken_for_a_damaged_one(
     before = node.files()
     with pytest.raises(OperationFailed, match=sentence) as refusal:
         node.open()
-    assert "Use a version of the engine that can run it" in refusal.value.hint
+    assert "Use a version of logctl that supports this metadata" in refusal.value.hint
     assert node.files() == before
 
 
@@ -578,7 +580,7 @@ def test_a_record_of_unknown_type_is_refused_untouched(tmp_path: Path) -> None:
     node = running(tmp_path)
     append_raw(node, UnknownRecord(99, 0, b""))
     before = node.files()
-    with pytest.raises(OperationFailed, match="of type 99, which this version does not know"):
+    with pytest.raises(OperationFailed, match="of type 99, which logctl does not know"):
         node.open()
     assert node.files() == before
 

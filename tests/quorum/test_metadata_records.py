@@ -70,9 +70,9 @@ def test_malformed_records_are_refused_with_a_reason(batch: bytes, reason: str) 
 @pytest.mark.parametrize(
     ("batch", "reason"),
     [
-        (value(1, 99, 0), "of type 99, which this version does not know"),
+        (value(1, 99, 0), "of type 99, which logctl does not know"),
         (value(1, 0xC8, 1, 0), "of type 200"),
-        (value(1, 2, 7), "TopicRecord is written in version 7, this version reads up to 0"),
+        (value(1, 2, 7), "TopicRecord is written in version 7, but logctl reads only up to 0"),
     ],
 )
 def test_newer_records_are_passed_on_unchanged(batch: bytes, reason: str) -> None:

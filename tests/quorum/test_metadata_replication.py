@@ -116,7 +116,7 @@ def test_a_leader_that_lacks_committed_records_is_not_followed() -> None:
     leader = room.elect()
     room.create_topic()
     follower = next(one for voter, one in room.nodes.items() if voter != leader)
-    with pytest.raises(DivergedBelowCommit, match="which was committed"):
+    with pytest.raises(DivergedBelowCommit, match="below the committed offset"):
         follower.take(leader, MetadataFetchResponse(errors.NONE, leader, follower.epoch, parting=DivergingEpoch(1, 1)))
     assert follower.log.end_offset == room.nodes[leader].log.end_offset, "nothing was cut"
 
@@ -130,7 +130,7 @@ def test_records_of_a_newer_version_are_not_followed() -> None:
     room.pass_time(10_000)
     stopped = [node for node in room.nodes.values() if node.has_failed]
     assert len(stopped) >= 2, "nodes that know the record as committed stop, so none leads"
-    assert all("of type 99, which this version does not know" in node.incomprehensible for node in stopped)
+    assert all("of type 99, which logctl does not know" in node.incomprehensible for node in stopped)
     assert all(node.image == before for node in room.nodes.values())
     assert room.leader is None
 

@@ -48,7 +48,7 @@ def test_the_voter_with_the_first_timeout_is_elected() -> None:
     quorum.deliver()
     assert quorum.new_lines() == play(
         """
-        node 1 asks whether it would be elected after epoch 0
+        node 1 starts a pre-vote after epoch 0
         1 -> 2 would you vote for me after epoch 0? my log ends at 0 in epoch 0
         1 -> 3 would you vote for me after epoch 0? my log ends at 0 in epoch 0
         2 -> 1 yes, epoch 0

@@ -40,7 +40,7 @@ def test_a_refused_voter_has_no_deadline_left() -> None:
     metadata.voters.voters = VoterSet()
     belonging.tick(1001)
     assert [name for name, _ in asked] == ["RemoveRaftVoterRequest", "AddRaftVoterRequest"]
-    asked[1][1](SimpleNamespace(error_code=errors.DUPLICATE_VOTER, error_message="votes already"))
+    asked[1][1](SimpleNamespace(error_code=errors.DUPLICATE_VOTER, error_message="is already a voter"))
     assert belonging.next_deadline_ms() == 2000
     raft.is_voter, raft.voter_set = True, VoterSet([own])
     belonging.tick(2000)

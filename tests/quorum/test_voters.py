@@ -165,14 +165,17 @@ def test_the_election_state_has_the_directory_of_the_vote() -> None:
 @pytest.mark.parametrize(
     ("voter", "says"),
     [
-        (voter_of(2), "DUPLICATE_VOTER: Node 2 votes already from directory"),
-        (voter_of(2)._replace(directory_id=numbered_id(77)), "DUPLICATE_VOTER: Node 2 votes already from directory"),
-        (voter_of(4)._replace(directory_id=bytes(16)), "INVALID_REQUEST: A voter is named by its node id and its log"),
-        (voter_of(4)._replace(addresses=()), "INVALID_REQUEST: Node 4 names no listener CONTROLLER"),
+        (voter_of(2), "DUPLICATE_VOTER: Node 2 is already a voter with directory"),
+        (
+            voter_of(2)._replace(directory_id=numbered_id(77)),
+            "DUPLICATE_VOTER: Node 2 is already a voter with directory",
+        ),
+        (voter_of(4)._replace(directory_id=bytes(16)), "INVALID_REQUEST: A voter needs a node id and a directory id"),
+        (voter_of(4)._replace(addresses=()), "INVALID_REQUEST: Node 4 has no controller listener named CONTROLLER"),
         (voter_of(4)._replace(addresses=(address_of(9),)), "REQUEST_TIMED_OUT: Node 4 cannot be added: at room:9"),
         (voter_of(4)._replace(directory_id=numbered_id(77)), "INVALID_VOTER_KEY: Node 4 cannot be added: at room:4"),
         (voter_of(5)._replace(addresses=(address_of(4),)), "INVALID_VOTER_KEY: Node 5 cannot be added: at room:4"),
-        (voter_of(6), "REQUEST_TIMED_OUT: Node 6 has not copied the metadata log up to its end"),
+        (voter_of(6), "REQUEST_TIMED_OUT: Node 6 has not caught up with the metadata log"),
     ],
 )
 def test_a_node_that_cannot_vote_is_refused_with_a_reason(voter: VoterNode, says: str) -> None:
@@ -191,10 +194,10 @@ def test_other_refusals() -> None:
     room = named(3)
     leader = room.elect()
     follower = next(voter for voter in room.voters if voter != leader)
-    assert room.remove(7) == "VOTER_NOT_FOUND: Node 7 does not vote"
+    assert room.remove(7) == "VOTER_NOT_FOUND: Node 7 is not a voter"
     said = room.ask_change(lambda changes, done: changes.remove(CLUSTER_ID, follower, numbered_id(5), done))
     assert said is not None
-    assert said.startswith(f"VOTER_NOT_FOUND: Node {follower} does not vote from directory")
+    assert said.startswith(f"VOTER_NOT_FOUND: Node {follower} is not a voter with directory")
     assert room.add(4, at=follower) == "NOT_LEADER_OR_FOLLOWER: This node does not lead the metadata quorum"
     said = room.ask_change(lambda changes, done: changes.remove("elsewhere", follower, directory_of(follower), done))
     assert said == f"INCONSISTENT_CLUSTER_ID: This is cluster {CLUSTER_ID}, the request is for elsewhere"
@@ -231,7 +234,7 @@ def test_fixed_voters_move_to_the_log_once_all_have_registered() -> None:
     room.elect()
     assert state_of(room, room.elect())["data_version"] == 1
     refusal = room.ask_change(lambda changes, done: changes.raise_version(0, validate_only=False, done=done))
-    assert refusal == "INVALID_UPDATE_VERSION: kraft.version does not fall: the log names the voters"
+    assert refusal == "INVALID_UPDATE_VERSION: kraft.version cannot be downgraded"
 
 
 def test_a_voter_reports_its_new_address() -> None:
@@ -255,7 +258,7 @@ def test_voters_with_different_voter_sets_report_that_and_grant_no_votes() -> No
     partition = answer.topics[0].partitions[0]  # type: ignore[attr-defined]
     assert (partition.error_code, partition.vote_granted) == (errors.INCONSISTENT_VOTER_SET, False)
     assert room.nodes[leader].is_leader, "a stranger raises no epoch"
-    assert any("disagree about who votes" in line for line in room.diary)
+    assert any("disagree about the voters" in line for line in room.diary)
 
 
 @pytest.mark.parametrize("seed", range(12))

@@ -63,7 +63,9 @@ def test_nodes_with_acls_and_no_login_get_a_password_when_they_restart_together(
     with data_folder(tmp_path / "acls") as folder:
         folder.up("--nodes", 3, *acls, **released)
         folder.admin("topic", "create", "orders", "--config", "min.insync.replicas=3")
-        assert "restart them together" in folder.manage("node", "restart", "--rolling", "-y", *folder.target, code=5)
+        assert "restart all nodes together" in folder.manage(
+            "node", "restart", "--rolling", "-y", *folder.target, code=5
+        )
         folder.admin("acl", "grant", "--principal", "User:*", "--operation", "describe", "--cluster", "-y")
         folder.manage("down")
         folder.up()

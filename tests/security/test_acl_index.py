@@ -93,7 +93,7 @@ def test_the_reason_names_the_acl() -> None:
     decision = index.decide(ALICE, "10.0.0.1", AclOperation.READ, AclResource.TOPIC, "orders-1")
     assert decision.reason == "denied by DENY User:alice READ on TOPIC prefix orders from *"
     assert index.decide("User:eve", "", AclOperation.READ, AclResource.TOPIC, "x").reason == (
-        "no ACL for this resource allows it"
+        "no ACL for this resource allows the operation"
     )
 
 

@@ -41,9 +41,9 @@ def test_key_and_trust_are_read(tmp_path: Path) -> None:
     [trusted] = client_contexts(TlsSettings(trust=store("ssl.truststore.location", truststore, None)))[0].get_ca_certs()
     assert trusted["subject"] == trusted["issuer"]
     for name, path in (("ssl.keystore.location", keystore), ("ssl.truststore.location", truststore)):
-        with pytest.raises(UsageError, match="its password is another") as refused:
+        with pytest.raises(UsageError, match="the password is wrong") as refused:
             server_context(TlsSettings(identity=store(name, path, "wrong")), "none")
         assert refused.value.hint == f"set {name.removesuffix('.location')}.password"
     keystore.write_bytes(keystore.read_bytes()[:-200])
-    with pytest.raises(UsageError, match="is no whole JKS store: it is not complete"):
+    with pytest.raises(UsageError, match="is not a valid JKS store: the file is truncated"):
         client_contexts(TlsSettings(trust=store("ssl.truststore.location", keystore, None)))

@@ -53,15 +53,15 @@ def test_a_session_ends_with_its_token(provider, keys):
     ("claims", "reason"),
     [
         ({"exp": 1}, "has expired"),
-        ({"exp": None}, "no time in the claim exp"),
-        ({"exp": 1e300}, "no time in the claim exp"),
+        ({"exp": None}, "no timestamp in the claim exp"),
+        ({"exp": 1e300}, "no timestamp in the claim exp"),
         ({"nbf": 4_000_000_000}, "not valid yet"),
         ({"iss": "https://other.example"}, "another issuer"),
         ({"aud": f"{AUDIENCE}-staging"}, "another audience"),
         ({"iss": [ISSUER]}, "another issuer"),
         ({"aud": None}, "another audience"),
-        ({"sub": ""}, "no name"),
-        ({"sub": "ann\nbob"}, "no name"),
+        ({"sub": ""}, "no user name"),
+        ({"sub": "ann\nbob"}, "no user name"),
     ],
 )
 def test_a_token_with_a_wrong_claim_is_refused(provider, keys, claims, reason):
@@ -85,7 +85,7 @@ def test_a_token_without_the_providers_signature_is_refused(provider, keys):
         *(f"{encoded(odd)}.{encoded(claims)}.{signature}" for odd in (["alg"], 1, {"alg": []}, {"alg": "ES256"})),
         "text",
     ):
-        with pytest.raises(LoginFailed, match="no JWT with a valid signature"):
+        with pytest.raises(LoginFailed, match="not a JWT with a valid signature"):
             log_in(keys, token)
 
 
@@ -147,7 +147,7 @@ def test_a_command_prints_the_token():
 
 @pytest.mark.parametrize(
     ("line", "complaint"),
-    [("false", "exit code 1"), ("./absent", "cannot be run"), ("echo a b", "gave no token"), ("'", "not closed")],
+    [("false", "exit code 1"), ("./absent", "cannot be run"), ("echo a b", "returned no token"), ("'", "not closed")],
 )
 def test_a_command_that_fails_is_named(line, complaint):
     with pytest.raises(LogctlError, match=complaint):

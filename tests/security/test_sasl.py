@@ -52,14 +52,14 @@ def test_no_two_conversations_begin_alike() -> None:
 @pytest.mark.parametrize(
     ("token", "complaint"),
     [
-        (b"r=someone-else,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "does not go on from what was sent"),
-        (b"r=rOprNGfwEbeRWgbNEkqO,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "does not go on from what was sent"),
+        (b"r=someone-else,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "does not extend the client's nonce"),
+        (b"r=rOprNGfwEbeRWgbNEkqO,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "does not extend the client's nonce"),
         (SERVER_FIRST.replace(b"i=4096", b"i=999999999"), "asks for 999999999 iterations"),
         (SERVER_FIRST.replace(b"i=4096", b"i=-1"), "asks for -1 iterations"),
         (SERVER_FIRST.replace(b"i=4096", b"i=4095"), "4095 SCRAM iterations, and fewer than 4096 are not safe"),
-        (SERVER_FIRST.replace(b"s=W22", b"s=*22"), "not in base 64"),
+        (SERVER_FIRST.replace(b"s=W22", b"s=*22"), "not valid base64"),
         (b"\xff\xfe", "not text"),
-        (b"", "does not go on"),
+        (b"", "does not extend"),
         (b"e=unknown-user", "ended the SCRAM login: unknown-user"),
     ],
 )
@@ -72,7 +72,7 @@ def test_a_server_that_does_not_follow_is_left(token: bytes, complaint: str) -> 
 def test_a_server_that_does_not_know_the_password_is_found_out(last: bytes) -> None:
     talk = dialogue()
     talk.respond(SERVER_FIRST)
-    with pytest.raises(AccessDenied, match="without knowing the password"):
+    with pytest.raises(AccessDenied, match="did not prove that it knows the password"):
         talk.respond(last)
 
 

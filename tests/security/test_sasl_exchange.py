@@ -104,6 +104,6 @@ def test_a_wrong_password_and_a_mechanism_that_is_not_offered_are_refused() -> N
 def test_a_listener_without_sasl_is_an_error_of_the_settings() -> None:
     exchange = SaslExchange(Login("PLAIN", "ann", Secret("x")), "localhost", "node 2")
     exchange.begin()
-    with pytest.raises(UsageError, match="node 2: the listener takes no login") as caught:
+    with pytest.raises(UsageError, match="node 2: the listener does not use SASL") as caught:
         exchange.proceed(SaslHandshakeResponse(error_code=errors.ILLEGAL_SASL_STATE))
     assert "security.protocol" in caught.value.hint

@@ -133,7 +133,7 @@ class Node:
 
     def say(self, kind: str, sentence: str) -> None:
         self.room.diary.append(f"node {self.node_id}: {sentence}")
-        assert "was acknowledged" not in sentence, sentence
+        assert "lacks acknowledged records" not in sentence, sentence
 
     @property
     def replica(self) -> Replica:

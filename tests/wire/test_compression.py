@@ -87,7 +87,7 @@ def test_unassigned_codecs_are_refused() -> None:
         with pytest.raises(WireError) as refusal:
             decompress(number, b"")
         assert refusal.value.code == UNSUPPORTED_COMPRESSION_TYPE
-    with pytest.raises(WireError, match="no compression called 'lzma'"):
+    with pytest.raises(WireError, match="Unknown compression type 'lzma'"):
         compress("lzma", b"")
 
 

@@ -190,7 +190,7 @@ def test_a_response_to_another_request_ends_the_connection(pending: bool) -> Non
     client = negotiated()
     if pending:
         client.send(HeartbeatRequest())
-    with pytest.raises(OperationFailed, match="answered request 77, which was not asked"):
+    with pytest.raises(OperationFailed, match="sent a response with the unexpected correlation id 77"):
         put(client, struct.pack(">ii", 4, 77))
 
 
@@ -198,7 +198,7 @@ def test_a_response_to_another_request_ends_the_connection(pending: bool) -> Non
 def test_a_response_that_is_cut_short_cannot_be_read_and_leaves_its_request_pending(broken: bytes) -> None:
     client = negotiated()
     client.send(HeartbeatRequest(), context="mine")
-    with pytest.raises(OperationFailed, match=r"kafka\.example:9092 sent an answer that cannot be read"):
+    with pytest.raises(OperationFailed, match=r"kafka\.example:9092 sent a response that cannot be read"):
         put(client, struct.pack(">i", len(broken)) + broken)
     assert [request.context for request in client.pending] == ["mine"]
 
@@ -217,7 +217,7 @@ def test_bytes_behind_a_response_are_ignored_as_apache_does() -> None:
 @pytest.mark.parametrize(
     ("data", "sentence"),
     [
-        (b"\x15\x03\x01\x00\x02\x02\x0a", "speaks TLS, and logctl spoke plaintext"),
+        (b"\x15\x03\x01\x00\x02\x02\x0a", "speaks TLS, but logctl connected in plaintext"),
         (b"\x16\x03\x01\x02\x00\x01", "speaks TLS"),
         (b"HTTP/1.1 400 Bad Request\r\n", "speaks HTTP, not the Kafka protocol"),
         (b"SSH-2.0-OpenSSH_9.2\r\n", "speaks SSH"),

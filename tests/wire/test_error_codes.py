@@ -19,5 +19,5 @@ def test_a_code_from_the_future_is_described_not_refused() -> None:
 
 
 def test_an_error_has_the_meaning_of_its_code() -> None:
-    assert str(errors.WireError(errors.OFFSET_OUT_OF_RANGE)).startswith("OFFSET_OUT_OF_RANGE: The offset lies outside")
+    assert str(errors.WireError(errors.OFFSET_OUT_OF_RANGE)).startswith("OFFSET_OUT_OF_RANGE: The offset is outside")
     assert errors.WireError(errors.INVALID_RECORD, "no key").message == "no key"

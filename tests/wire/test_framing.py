@@ -56,7 +56,7 @@ def test_a_type_or_version_from_the_future_is_kept_word_for_word(frame: bytes) -
         (b"", "varint"),
         (b"\x02\x02\x00", "frame of version 2, not 1"),
         (b"\x01\x02", "varint"),
-        (TOPIC_RECORD + b"!!", "2 bytes behind the TopicRecord"),
+        (TOPIC_RECORD + b"!!", "2 extra bytes follow the TopicRecord"),
         (TOPIC_RECORD[:-1], "TopicRecord v0"),
         (b"\x01\x02\x00\x7fshort", "longer than its message"),
     ],

@@ -162,7 +162,12 @@ class TestRefusals:
 
     @pytest.mark.parametrize(
         ("count", "complaint"),
-        [(-1, "cannot fit"), (2, "cannot fit|inside a record"), (0, "left behind"), ((1 << 31) - 1, "cannot fit")],
+        [
+            (-1, "cannot fit"),
+            (2, "cannot fit|inside a record"),
+            (0, "extra bytes follow"),
+            ((1 << 31) - 1, "cannot fit"),
+        ],
     )
     def test_wrong_counts(self, count: int, complaint: str) -> None:
         with pytest.raises(InvalidRecord, match=complaint):

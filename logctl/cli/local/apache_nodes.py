@@ -160,7 +160,7 @@ def attend(
         next_step = f"; next: logctl topic create NAME -b {addresses[0]}" if addresses else ""
         write_entry("ready", f"Ready at {' and '.join(addresses)} after {took_ms} ms{next_step}", 0)
         if nodes.wait_for_end(signals.asked):
-            write_entry("stop", f"Stopping in order ({signals.asked()})", 0)
+            write_entry("stop", f"Stopping cleanly ({signals.asked()})", 0)
             nodes.stop(signals.asked)
 
 
@@ -343,13 +343,14 @@ def format_by_config(
     properties = local_nodes.read_properties(log_dir / "meta.properties")
     _refuse_another(log_dir, properties, cluster_id)
     if properties:
-        note(f"{log_dir} was prepared for node {properties.get('node.id')} of cluster {properties.get('cluster.id')}")
+        owner = f"node {properties.get('node.id')} of cluster {properties.get('cluster.id')}"
+        note(f"{log_dir} was already formatted for {owner}")
         return
     have_artifacts(laid.version, laid.kafka_home)
     node = laid.node(log_dir.parent, laid.members[0])
     node.cluster_id = cluster_id or _new_id()
     node.format()
-    note(f"{log_dir} is prepared for node {node.node_id} of cluster {node.cluster_id}")
+    note(f"{log_dir} is formatted for node {node.node_id} of cluster {node.cluster_id}")
 
 
 def format_folder(folder: Path, cluster_id: str | None, asked: StartFlags, flags: ApacheFlags) -> None:
@@ -422,10 +423,10 @@ def stop_nodes(nodes: Sequence[LocalNode], timeout_s: float) -> None:
     from logctl.engine.apache import cluster
 
     for node in nodes:
-        _write_down(node, "Stopping in order (logctl)")
+        _write_down(node, "Stopping cleanly (logctl)")
 
     def report(node: LocalNode, took_s: float) -> None:
-        _write_down(node, f"Stopped in order in {took_s:.1f} s")
+        _write_down(node, f"Stopped cleanly in {took_s:.1f} s")
         note(f"node {node.node_id} (process {node.pid}) stopped in {took_s:.1f} s")
 
     cluster.stop(nodes, timeout_s, report)

@@ -53,7 +53,7 @@ class ByConfig:
             if not found.text(name):
                 raise UsageError(f"{name} is not set")
         if not found.text("node.id").isdecimal():
-            raise UsageError(f"node.id is a whole number, not {found.text('node.id')!r}")
+            raise UsageError(f"node.id must be a whole number, not {found.text('node.id')!r}")
         return found
 
     def text(self, name: str, otherwise: str = "") -> str:
@@ -84,7 +84,7 @@ class ByConfig:
         found = _LISTENER.findall(self.text("listeners", "PLAINTEXT://:9092"))
         fitting = [one for one in found if "broker" not in roles or one[0] not in controllers]
         if not fitting:
-            raise UsageError("listeners names no address as NAME://host:port")
+            raise UsageError("listeners has no address of the form NAME://host:port")
         return fitting[0][1].strip("[]") or "127.0.0.1", int(fitting[0][2])
 
     def node(self, data: Path, member: ApacheMember) -> ApacheNode:

@@ -120,14 +120,16 @@ class ApacheNodes:
             lock = open(folder / "lock", "w")  # noqa: SIM115 - closed below
         except OSError as error:
             raise OperationFailed(
-                f"cannot use the data folder {self.data}: {error.strerror}", "name another one with --data DIR"
+                f"cannot use the data folder {self.data}: {error.strerror}",
+                "choose another data folder with --data DIR",
             ) from error
         with lock:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise Declined(
-                    f"another command is starting the nodes of {self.data}", "look again with `logctl node status`"
+                    f"another command is starting the nodes of {self.data}",
+                    "run `logctl node status` to see whether the nodes have started",
                 ) from None
             yield
 
@@ -136,7 +138,7 @@ class ApacheNodes:
         for member, node in nodes.items():
             holder = local_nodes.lock_holder(node.data)
             if holder is not None:
-                raise Declined(f"another node uses {node.data}: process {holder}", "stop it first")
+                raise Declined(f"another node uses {node.data}: process {holder}", "stop the other node first")
             _refuse_other_directories(node.data, self.layout.cluster_id, member.node_id)
             node.refuse_taken_ports()
 
@@ -151,7 +153,7 @@ class ApacheNodes:
                 made = node.data
             else:
                 _format_from(made, node)
-            self.say("start", f"{node.data} is prepared for cluster {self.layout.cluster_id}", node.node_id)
+            self.say("start", f"{node.data} is formatted for cluster {self.layout.cluster_id}", node.node_id)
 
     def _launch(self, member: ApacheMember, node: ApacheNode) -> None:
         log_dir = node.data
@@ -198,8 +200,9 @@ class ApacheNodes:
                 progress(_so_far(nodes, waiting, now - begun))
             if waiting and timeout_s is not None and now - begun > timeout_s:
                 raise DeadlineExceeded(
-                    f"{_so_far(nodes, waiting, now - begun)}; there was no more time to wait",
-                    "it goes on trying; look with `logctl node status`, or stop it with `logctl down`",
+                    f"timed out: {_so_far(nodes, waiting, now - begun)}",
+                    "the nodes are still starting; check them with `logctl node status`, or stop them with `logctl "
+                    "down`",
                 )
             time.sleep(_POLL_S)
 
@@ -227,7 +230,9 @@ class ApacheNodes:
                     reason = self._has_ended(node_id, node) or reason
             time.sleep(_WATCH_S)
         if reason:
-            raise OperationFailed(f"no node is left: {reason}", "their logs are beside the data, in the folder apache")
+            raise OperationFailed(
+                f"all nodes have ended: {reason}", "see the nodes' logs in the folder `apache` next to their data"
+            )
         return ""
 
     def _has_ended(self, node_id: int, node: ApacheNode) -> str:
@@ -236,7 +241,7 @@ class ApacheNodes:
         code = node.process.returncode
         if code in ORDERLY:
             local_nodes.withdraw(self._descriptions[node_id])
-            self.say("stop", f"Node {node_id} was stopped from outside", node_id)
+            self.say("stop", f"Node {node_id} was stopped by another process", node_id)
             return ""
         reason = _ending(code, node)
         self.say("failed", f"Node {node_id} ended: {reason}", node_id)
@@ -256,7 +261,7 @@ class ApacheNodes:
             self.say("stop", f"{stop_signal()}: ending at once", 0)
             self.end_at_once()
             return
-        self.say("stop", f"Stopped in order in {time.monotonic() - begun:.1f} s", 0)
+        self.say("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s", 0)
 
     def _stop_started(self, stop_signal: StopSignal) -> None:
         """Stop the nodes just started: in order, if that is quick, else at once."""
@@ -377,8 +382,8 @@ def _still_there(left: Sequence[LocalNode], timeout_s: float) -> DeadlineExceede
     named = ", ".join(f"node {node.node_id} (process {node.pid})" for node in left)
     pids = " ".join(str(node.pid) for node in left)
     return DeadlineExceeded(
-        f"after {timeout_s:g} s there is still {named}, stopping",
-        f"wait for it, or end it at once with `kill -9 {pids}`: the next start then has to recover",
+        f"still stopping after {timeout_s:g} s: {named}",
+        f"wait for the shutdown, or force it with `kill -9 {pids}`: the next start then has to recover the logs",
     )
 
 
@@ -398,7 +403,7 @@ def _died(node: ApacheNode) -> OperationFailed:
     assert node.process is not None
     return OperationFailed(
         f"node {node.node_id} ended while it was starting: {_ending(node.process.returncode, node)}",
-        f"its log is {node.log}",
+        f"see the node's log: {node.log}",
     )
 
 

@@ -152,7 +152,9 @@ def load(data: Path) -> ApacheLayout | None:
     try:
         document = json.loads(path.read_text(encoding="utf-8"))
         if document["form"] != _FORM:
-            raise UsageError(f"{path} was written by a newer logctl", "use that one")
+            raise UsageError(
+                f"{path} was written by a newer logctl", "upgrade logctl to the version that wrote the file"
+            )
         return _layout(document)
     except FileNotFoundError:
         return None
@@ -161,8 +163,8 @@ def load(data: Path) -> ApacheLayout | None:
     except (ValueError, TypeError, KeyError) as error:
         raise UsageError(
             f"{path} does not describe the nodes of {data} ({type(error).__name__}: {error})",
-            "restore it from a backup; for a single node it may be moved away: `--engine apache` then begins anew with "
-            "the same data",
+            "restore the file from a backup; for a single node you can move it away, and `--engine apache` starts "
+            "with the same data",
         ) from error
 
 
@@ -219,11 +221,11 @@ def decide(
     """The layout to start from. Raises UsageError."""
     settings = given(options.settings)
     if options.controllers not in (None, "combined", "separate"):
-        raise UsageError(f"--controllers is combined or separate, not {options.controllers!r}")
+        raise UsageError(f"--controllers must be combined or separate, not {options.controllers!r}")
     if options.version is not None:
         check_version(options.version)
     if options.heap is not None and not _SIZE.fullmatch(options.heap):
-        raise UsageError(f"--heap {options.heap!r} is not a size", "write it as 512m or 2g")
+        raise UsageError(f"--heap {options.heap!r} is not a size", "write the heap size as 512m or 2g")
     before = found.remembered
     if before is None:
         before = ApacheLayout(
@@ -271,7 +273,7 @@ def _client_ports(port: int | None, count: int, free_port: FreePort) -> list[int
         return [free_port(0) for _ in range(count)]
     first = DEFAULT_PORT if port is None else port
     if first + count - 1 > 65535:
-        raise UsageError(f"{count} nodes from port {first} on go beyond the last port, 65535")
+        raise UsageError(f"{count} nodes starting at port {first} would exceed the highest port, 65535")
     return [first + index for index in range(count)]
 
 
@@ -293,7 +295,7 @@ def _refuse_changes(before: ApacheLayout, options: ApacheOptions) -> None:
         if wrong:
             raise UsageError(
                 f"the cluster runs with {flag} {now}, and some of its nodes are up",
-                "leave the flag out to start the others as they were, or stop all nodes first",
+                "omit the flag to start the stopped nodes unchanged, or stop all nodes first",
             )
 
 
@@ -302,7 +304,7 @@ def _same_shape(before: ApacheLayout, options: ApacheOptions) -> ApacheLayout:
     if options.controllers is not None and (options.controllers == "separate") != separate:
         now = "separate" if separate else "combined"
         raise UsageError(
-            f"the controllers of this cluster are {now}, and that is decided when a cluster is made",
+            f"the controllers of this cluster are {now}, which cannot be changed after the cluster is created",
             "use another --data folder for another cluster",
         )
     return before
@@ -314,7 +316,7 @@ def _grown(before: ApacheLayout, options: ApacheOptions, free_port: FreePort) ->
     if want < have:
         raise UsageError(
             f"this cluster has {have} nodes, and --nodes {want} would leave some out with the data they hold",
-            "start it without --nodes",
+            "start the cluster without --nodes",
         )
     last = max(member.port for member in before.brokers)
     added = _more_brokers(max(one.node_id for one in before.brokers) + 1, [last + 1 + n for n in range(want - have)])
@@ -352,11 +354,11 @@ def given(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
         setting = known.get(SHORTHANDS.get(entry.name, entry.name))
         if entry.name in _SET_BY_LAYOUT:
             raise UsageError(
-                f"{entry.place}: {entry.name} is decided by `logctl up`",
-                "a node of your own making is started with `logctl node start --engine apache --config FILE`",
+                f"{entry.place}: {entry.name} is set by `logctl up` and cannot be overridden",
+                "to choose all settings yourself, run `logctl node start --engine apache --config FILE`",
             )
         if setting is not None and "o" in setting.marks:
-            raise UsageError(f"{entry.place}: {entry.name} is a setting of the bundled engine alone")
+            raise UsageError(f"{entry.place}: {entry.name} is a setting of the bundled engine only")
         is_plugin = entry.name.startswith((LISTENER_PREFIX, *PLUGIN_PREFIXES))
         near = "" if setting or is_plugin else catalogue.similar(entry.name, known)
         if near:

@@ -238,7 +238,7 @@ class ApacheNode:
                 self.kill()
                 raise DeadlineExceeded(
                     f"Apache Kafka did not answer on {self.address} in time: {self.why_ended()}",
-                    f"Its log is {self.log}.",
+                    f"See the node's log: {self.log}",
                 )
             time.sleep(0.02)
 
@@ -251,7 +251,7 @@ class ApacheNode:
     def failure(self) -> OperationFailed:
         """The error for a node that ended during its start, with the reason from its log."""
         return OperationFailed(
-            f"Apache Kafka ended while it was starting: {self.why_ended()}", f"Its log is {self.log}."
+            f"Apache Kafka ended while it was starting: {self.why_ended()}", f"See the node's log: {self.log}"
         )
 
     def why_ended(self) -> str:
@@ -296,7 +296,11 @@ class ApacheNode:
         if "broker" in self.roles:
             refuse_taken(self.port, host=self.host)
         if "controller" in self.roles:
-            refuse_taken(self.controller_port, "stop what uses the port: the quorum needs it", self.host)
+            refuse_taken(
+                self.controller_port,
+                "stop the program that uses the port: the controller quorum needs this port",
+                self.host,
+            )
 
     def _command(self) -> list[str]:
         logging = f"-Dlog4j2.configurationFile={self.paths.logging}"

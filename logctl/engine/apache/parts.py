@@ -75,7 +75,7 @@ def jdk() -> Jdk:
     found = "; ".join(seen) or "no java on PATH and JAVA_HOME is not set"
     raise UsageError(
         f"Apache Kafka needs a Java runtime of version {JAVA_AT_LEAST} or newer: {found}.",
-        f"Install one (Debian: apt-get install openjdk-{JAVA_AT_LEAST}-jdk-headless) or point JAVA_HOME to it.",
+        f"Install a JDK (Debian: apt-get install openjdk-{JAVA_AT_LEAST}-jdk-headless) or set JAVA_HOME.",
     )
 
 
@@ -114,8 +114,8 @@ def artifacts(
         return artifacts(version)
     if found.trouble:
         raise OperationFailed(
-            f"Apache Kafka {version} in {found.place} is not whole: {found.trouble}.",
-            f"Put it there anew with `logctl engine install apache --version {version}`.",
+            f"Apache Kafka {version} in {found.place} is incomplete: {found.trouble}.",
+            f"Reinstall Apache Kafka with `logctl engine install apache --version {version}`.",
         )
     return found.jars
 
@@ -205,8 +205,8 @@ def register(home: Path) -> Installed:
     folder = data_home() / version
     if (folder / "lib").is_dir():
         raise UsageError(
-            f"Apache Kafka {version} is here already, fetched by Maven into {folder / 'lib'}.",
-            f"Remove that folder first, or name {home} with --kafka-home where you need it.",
+            f"Apache Kafka {version} is already installed, fetched by Maven into {folder / 'lib'}.",
+            f"Remove the installed version's folder first, or pass --kafka-home {home} to each command.",
         )
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -241,7 +241,7 @@ def _maven() -> str:
     if maven is None:
         raise UsageError(
             "Apache Kafka's artifacts are fetched with Maven, and there is no mvn on PATH.",
-            "Install it (Debian: apt-get install maven) or unpack a distribution and pass --kafka-home DIR.",
+            "Install Maven (Debian: apt-get install maven) or unpack a distribution and pass --kafka-home DIR.",
         )
     return maven
 
@@ -289,8 +289,8 @@ def _follow(command: list[str], version: str, progress: Progress | None) -> None
 
 def _not_fetched(version: str, output: list[str], command: list[str]) -> OperationFailed:
     errors = [line.removeprefix("[ERROR]").strip() for line in output if "ERROR" in line] or output[-1:]
-    text = errors[0] if errors else "it printed nothing"
-    by_hand = f"Repeat it by hand to see its whole output: {' '.join(command)}"
+    text = errors[0] if errors else "Maven printed nothing"
+    by_hand = f"Run Maven yourself to see its whole output: {' '.join(command)}"
     if "Could not find artifact org.apache.kafka" in text or "was not found in" in text:
         return OperationFailed(f"Maven found no Apache Kafka {version} in its repositories.", by_hand)
     if _NO_NETWORK.search(text):

@@ -117,7 +117,7 @@ class Authorization:
         """What can be decided before the content of the request is looked at. Raises WireError."""
         api_key, peer = request.api_key, request.peer
         if api_key not in acl.KEYS:
-            raise WireError(errors.CLUSTER_AUTHORIZATION_FAILED, f"API {api_key} has no row in the table of needs")
+            raise WireError(errors.CLUSTER_AUTHORIZATION_FAILED, f"API {api_key} has no authorization rule")
         if peer.at_controller and not peer.is_forwarded:
             request.from_node = self.may_on_cluster(request, AclOperation.CLUSTER_ACTION)
         if self._index is None:
@@ -166,7 +166,7 @@ class Authorization:
             self._reported.clear()
         self._reported[sentence] = _Reported(now_ms)
         self.report(
-            f"{sentence}, {before.more} times more since the last report" if before and before.more else sentence
+            f"{sentence}, {before.more} more times since the last report" if before and before.more else sentence
         )
 
     def may_on_cluster(self, request: Request[Any], operation: AclOperation) -> bool:

@@ -177,7 +177,7 @@ def refusal(api_key: int, version: int, *, at_controller: bool = False) -> str:
         return f"asked for API {api_key} ({name}), which this node does not serve"
     lowest, highest = versions_answered(api_key)
     if api_key != API_VERSIONS and not lowest <= version <= highest:
-        return f"asked for {API[api_key].name} in version {version}; this node answers {lowest} to {highest}"
+        return f"asked for {API[api_key].name} in version {version}; this node supports versions {lowest} to {highest}"
     return ""
 
 

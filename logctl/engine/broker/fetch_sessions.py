@@ -256,7 +256,9 @@ class IncrementalFetchContext(SessionlessFetchContext):
 
     def reply(self, results: list[Read], now_ms: int) -> tuple[int, list[Read]]:
         if self._session.epoch != self._epoch:
-            raise WireError(errors.INVALID_FETCH_SESSION_EPOCH, "The session went on while this fetch waited")
+            raise WireError(
+                errors.INVALID_FETCH_SESSION_EPOCH, "A newer request used the fetch session while this fetch waited"
+            )
         news = []
         for wanted, told in results:
             if wanted.note(told):

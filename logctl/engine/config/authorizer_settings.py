@@ -28,8 +28,8 @@ def authorizer_of(class_name: str, given: Mapping[str, ConfigFileEntry]) -> AclI
     for name in named:
         if ":" not in name:
             assert users is not None
-            hint = f"write its type too: User:{name}. A semicolon stands between several"
-            raise UsageError(f"{users.place}: {SUPER_USERS} names {name!r}, which is no principal", hint)
+            hint = f"add the principal type: User:{name}. Separate principals with semicolons"
+            raise UsageError(f"{users.place}: {SUPER_USERS} names {name!r}, which is not a principal", hint)
     return AclIndex(super_users=named, allow_without_acl=default is not None and _is_true(default.text))
 
 
@@ -42,7 +42,7 @@ def remarks_on_authorizer(class_name: str, given: Mapping[str, ConfigFileEntry])
     """What has no effect, as sentences for the node's log."""
     if class_name != STANDARD:
         for entry in given.values():
-            yield f"{entry.place}: {entry.name} is for an authorizer, and this node has none"
+            yield f"{entry.place}: {entry.name} has no effect, because this node has no authorizer"
 
 
 def described_authorizer(given: Mapping[str, ConfigFileEntry]) -> Iterator[BrokerSettingDescription]:
@@ -62,6 +62,6 @@ def described_authorizer(given: Mapping[str, ConfigFileEntry]) -> Iterator[Broke
 
 
 _MEANINGS: Final = {
-    SUPER_USERS: "principals that may do everything, with ; between them",
+    SUPER_USERS: "principals that may do everything, separated by semicolons",
     WITHOUT_ACL: "whether a resource without any ACL is open to everyone",
 }

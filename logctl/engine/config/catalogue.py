@@ -62,7 +62,7 @@ class SettingDefinition:
     def documentation(self) -> str:
         """The meaning as a sentence, and whether this node acts on it."""
         said = f"{self.meaning[:1].upper()}{self.meaning[1:]}."
-        return said if self.acted_on else f"{said} It is accepted, but this node does not act on it."
+        return said if self.acted_on else f"{said} The setting is accepted, but this node does not act on it."
 
 
 class BadValue(ValueError):

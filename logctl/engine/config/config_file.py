@@ -67,9 +67,9 @@ def _yaml(text: str, path: str) -> Iterator[ConfigFileEntry]:
 
     from logctl.files.yaml_text import compose
 
-    for root in compose(text, path, "a config file is YAML, or .properties with that ending"):
+    for root in compose(text, path, "write the config file in YAML, or give it a name that ends in .properties"):
         if not isinstance(root, yaml.MappingNode):
-            raise UsageError(f"{path}:{root.start_mark.line + 1}: settings are lines of `name: value`")
+            raise UsageError(f"{path}:{root.start_mark.line + 1}: settings must be lines of `name: value`")
         yield from _flatten(root, "", path)
 
 
@@ -79,7 +79,7 @@ def _flatten(node: yaml.MappingNode, prefix: str, path: str) -> Iterator[ConfigF
     for key, value in node.value:
         place = f"{path}:{key.start_mark.line + 1}"
         if not isinstance(key, yaml.ScalarNode):
-            raise UsageError(f"{place}: a setting's name is plain text")
+            raise UsageError(f"{place}: a setting's name must be a string")
         name = f"{prefix}{key.value}"
         if isinstance(value, yaml.MappingNode):
             yield from _flatten(value, f"{name}.", path)
@@ -93,5 +93,5 @@ def _joined(node: yaml.SequenceNode, name: str, place: str) -> str:
     import yaml
 
     if not all(isinstance(item, yaml.ScalarNode) for item in node.value):
-        raise UsageError(f"{place}: {name} is a list of plain texts")
+        raise UsageError(f"{place}: {name} must be a list of strings")
     return ",".join(item.value for item in node.value)

@@ -55,7 +55,7 @@ def _replaced(entry: ConfigFileEntry, known: Mapping[str, str]) -> ConfigFileEnt
         try:
             return _provider(name, known)(path, key)
         except (_NothingThereError, UsageError) as reason:
-            hint = f"write the value itself, or see that {_PROVIDERS} can find it"
+            hint = f"write the value directly, or correct the reference or {_PROVIDERS}"
             raise UsageError(f"{entry.place}: {entry.name} refers to {reference[0]}, but {reason}", hint) from None
 
     text, references = _REFERENCE.subn(value, entry.text)
@@ -79,9 +79,9 @@ def _provider(name: str, known: Mapping[str, str]) -> Callable[[str, str], str]:
 
 def _from_environment(parameters: Parameters, path: str, key: str) -> str:
     if path:
-        raise _NothingThereError("the environment has no paths")
+        raise _NothingThereError("the environment provider does not accept a path")
     if not re.fullmatch(parameters.get("allowlist.pattern", ".*"), key):
-        raise _NothingThereError("allowlist.pattern does not let it be read")
+        raise _NothingThereError("allowlist.pattern does not allow the variable")
     if key not in os.environ:
         raise _NothingThereError(f"the environment variable {key} is not set")
     return os.environ[key]
@@ -109,7 +109,7 @@ def _check_allowed(parameters: Parameters, path: str) -> None:
     allowed = [os.path.abspath(one.strip()) for one in parameters.get("allowed.paths", "").split(",") if one.strip()]
     wanted = Path(os.path.abspath(path))
     if not path or (allowed and not any(wanted.is_relative_to(one) for one in allowed)):
-        raise _NothingThereError("allowed.paths does not let it be read" if path else "no path is given")
+        raise _NothingThereError("allowed.paths does not allow the path" if path else "no path is given")
 
 
 _CLASSES: Final = {

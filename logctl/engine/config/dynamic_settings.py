@@ -58,7 +58,7 @@ def _check_one(broker: str, name: str, text: str) -> None:
     if setting.type is ConfigType.LIST:
         words = [word.strip() for word in text.split(",")]
         if len(set(words)) < len(words):
-            raise WireError(errors.INVALID_REQUEST, f"{name} lists something twice: {text}")
+            raise WireError(errors.INVALID_REQUEST, f"{name} has a duplicate entry: {text}")
     try:
         catalogue.parse(setting, text)
     except BadValue as error:
@@ -72,9 +72,9 @@ def _objection(setting: SettingDefinition, broker: str, name: str) -> str:
         return "can be changed in the settings file only, with a restart"
     if setting.for_one_broker_only:
         if broker == ALL_BROKERS:
-            return "is set on one broker at a time; name the broker"
+            return "must be set on one broker at a time; name the broker"
         if setting.name.startswith(_OF_A_LISTENER) and not per_listener:
-            return f"is set for one listener at a time: {LISTENER_PREFIX}NAME.{setting.name}"
+            return f"must be set for one listener at a time: {LISTENER_PREFIX}NAME.{setting.name}"
     return ""
 
 

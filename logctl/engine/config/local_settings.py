@@ -28,15 +28,18 @@ _BOOTSTRAP_SERVERS: Final = "controller.quorum.bootstrap.servers"
 def check_count(count: int) -> None:
     """Raises UsageError for more nodes than one machine should run."""
     if not 1 <= count <= MOST:
-        raise UsageError(f"--nodes {count}: the bundled engine runs 1 to {MOST} nodes", "or add --engine apache")
+        raise UsageError(
+            f"--nodes {count}: the bundled engine runs 1 to {MOST} nodes",
+            "choose a number in that range, or add --engine apache",
+        )
 
 
 def new_layout(folder: Path, count: int, port: int, cluster_id: str) -> ClusterLayout:
     """The layout of a new folder. Raises UsageError when the folder is used otherwise."""
     if local_nodes.nodes_in(folder):
         raise UsageError(
-            f"{folder} holds the data of nodes that it has no nodes.json for",
-            "restore that file from a backup, or use another --data folder for several nodes",
+            f"{folder} holds the data of nodes, but no nodes.json",
+            "restore nodes.json from a backup, or use another --data folder for several nodes",
         )
     from logctl.engine.node import new_uuid
     from logctl.engine.storage.meta_properties import fresh_id
@@ -64,7 +67,9 @@ def _inner_port(outer: int) -> int:
 def _client_ports(count: int, first: int) -> list[int]:
     """`count` ports from the first one on; free ones for 0. Raises UsageError."""
     if first + count - 1 > 65535:
-        raise UsageError(f"{count} nodes from port {first} on go beyond the last port, 65535", "choose a lower --port")
+        raise UsageError(
+            f"{count} nodes starting at port {first} would exceed the highest port, 65535", "choose a lower --port"
+        )
     return [first + index if first else free_port(0) for index in range(count)]
 
 
@@ -87,7 +92,9 @@ def with_free_ports(layout: ClusterLayout, running: Collection[int]) -> ClusterL
     voters = [pair for pair in zip(layout.members, members, strict=True) if pair[0].votes and pair[0].joined]
     moved = [before.inner_port for before, after in voters if before.inner_port != after.inner_port]
     if moved and 2 * len(moved) >= len(voters):
-        refuse_taken(moved[0], "stop what uses the port: the nodes of this folder find each other there")
+        refuse_taken(
+            moved[0], "stop the program that uses the port: the nodes of this folder connect to each other on it"
+        )
     return layout._replace(members=tuple(members))
 
 
@@ -185,6 +192,6 @@ def check_log_dirs(settings: Settings, log_dir: Path) -> None:
         raise UsageError(
             f"{settings.place(name)}: node {settings.node_id} must keep its metadata in {log_dir}, or `logctl down` "
             "would not find it",
-            f"for a single node, list that directory first: -c log.dirs={log_dir},MORE; "
-            "other layouts need `logctl node start --config FILE`",
+            f"for a single node, list the metadata directory first: -c log.dirs={log_dir},MORE; other layouts need "
+            "`logctl node start --config FILE`",
         )

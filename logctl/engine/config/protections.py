@@ -22,9 +22,9 @@ def _classes(*names: str) -> tuple[str, ...]:
     return tuple(f"org.apache.kafka.common.security.{name}" for name in names)
 
 
-_OPENSSL: Final = "remove it: TLS is OpenSSL's, restricted by ssl.enabled.protocols and ssl.cipher.suites"
+_OPENSSL: Final = "remove the setting, and restrict TLS with ssl.enabled.protocols and ssl.cipher.suites"
 PROTECTIONS: Final = {
-    "authorizer.class.name": Protection(f"write authorizer.class.name={STANDARD}", (STANDARD,)),
+    "authorizer.class.name": Protection(f"set authorizer.class.name={STANDARD}", (STANDARD,)),
     "principal.builder.class": Protection("use ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules"),
     "create.topic.policy.class.name": Protection("use ACLs for the operation create"),
     "alter.config.policy.class.name": Protection("use ACLs for the operation alter-configs"),
@@ -47,7 +47,7 @@ PROTECTIONS: Final = {
     "security.providers": Protection(_OPENSSL),
     "ssl.engine.factory.class": Protection(_OPENSSL, _classes("ssl.DefaultSslEngineFactory")),
     "ssl.provider": Protection(_OPENSSL, ("SunJSSE",)),
-    "ssl.trustmanager.algorithm": Protection("write PKIX", ("SunPKIX", "SunX509", "X509", "X.509")),
+    "ssl.trustmanager.algorithm": Protection("use the algorithm PKIX", ("SunPKIX", "SunX509", "X509", "X.509")),
 }
 
 

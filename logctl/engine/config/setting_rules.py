@@ -92,14 +92,14 @@ def _cleaner_memory(read: Read) -> str | None:
     threads, memory = _number(read, "log.cleaner.threads"), _number(read, "log.cleaner.dedupe.buffer.size")
     if threads and memory // threads > 1 << 20:
         return None
-    return "log.cleaner.dedupe.buffer.size must be more than 1 MiB for each of at least one log.cleaner.threads"
+    return "log.cleaner.threads must be at least 1, and log.cleaner.dedupe.buffer.size more than 1 MiB per thread"
 
 
 def _queued_bytes(read: Read) -> str | None:
     queued, largest = _number(read, "queued.max.request.bytes"), _number(read, "socket.request.max.bytes")
     if queued <= 0 or queued >= largest:
         return None
-    return f"queued.max.request.bytes ({queued}) must hold one request of socket.request.max.bytes ({largest})"
+    return f"queued.max.request.bytes ({queued}) must be at least socket.request.max.bytes ({largest})"
 
 
 def _idle_time(read: Read) -> str | None:
@@ -116,7 +116,7 @@ def _connections_per_address(read: Read) -> str | None:
         if not colon or not host or not count.strip().isdecimal():
             return f"max.connections.per.ip.overrides: {entry!r} is not HOST:COUNT"
     if read("max.connections.per.ip") == 0 and not any(exceptions):
-        return "max.connections.per.ip can be 0 only where max.connections.per.ip.overrides names who may connect"
+        return "max.connections.per.ip can be 0 only if max.connections.per.ip.overrides is set"
     return None
 
 
@@ -136,13 +136,13 @@ def _items(read: Read, name: str) -> list[str]:
 
 def _protocols(read: Read) -> str | None:
     offered = _items(read, "group.coordinator.rebalance.protocols")
-    return None if "classic" in offered else "group.coordinator.rebalance.protocols must name classic"
+    return None if "classic" in offered else "group.coordinator.rebalance.protocols must include classic"
 
 
 def _early_listeners(read: Read) -> str | None:
     known = {text.partition("://")[0].upper() for text in _items(read, "listeners")}
     strange = [name for name in _items(read, "early.start.listeners") if name.upper() not in known]
-    return f"early.start.listeners names what is not in listeners: {', '.join(strange)}" if strange else None
+    return f"early.start.listeners has names that are not in listeners: {', '.join(strange)}" if strange else None
 
 
 _RULES: Final[dict[tuple[str, ...], Callable[[Read], str | None]]] = {

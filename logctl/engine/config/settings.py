@@ -316,7 +316,9 @@ class Settings:
         protocols = self._protocols()
         found = [_listener(text, protocols, self.place(name)) for text in self.items(name)]
         if len({one.name for one in found}) < len(found):
-            raise UsageError(f"{self.place(name)}: two listeners have one name", "give each a name of its own")
+            raise UsageError(
+                f"{self.place(name)}: two listeners have the same name", "give each listener a unique name"
+            )
         return found
 
     def _protocols(self) -> dict[str, str]:
@@ -330,8 +332,9 @@ class Settings:
             if name not in protocols and is_secured and name in used:
                 pairs = ",".join(f"{one}:{protocols.get(one, 'PLAINTEXT')}" for one in dict.fromkeys(used))
                 raise UsageError(
-                    f"{self.place('listeners')}: listener {name} has no security protocol, beside secured listeners",
-                    f"to keep it in plain text, write the line {_PROTOCOLS}={pairs}",
+                    f"{self.place('listeners')}: listener {name} has no security protocol, but other listeners are "
+                    "secured",
+                    f"to keep the listener in plain text, write the line {_PROTOCOLS}={pairs}",
                 )
             protocols.setdefault(name, "PLAINTEXT")
         return protocols
@@ -359,7 +362,9 @@ class Settings:
 
     def _check_together(self) -> None:
         if "node.id" in self.given and "broker.id" in self.given and self.value("node.id") != self.value("broker.id"):
-            raise UsageError(f"{self.place('broker.id')}: broker.id and node.id differ", "keep node.id")
+            raise UsageError(
+                f"{self.place('broker.id')}: broker.id and node.id differ", "remove broker.id and keep node.id"
+            )
         for broken in setting_rules.objections(self.value, self.given_texts()):
             raise UsageError(f"{self.place(broken.name)}: {broken.sentence}")
         self.authorizer()
@@ -372,31 +377,37 @@ class Settings:
         place = self.place("process.roles")
         if not self.is_broker and (self.listeners or not self.controller_listeners):
             raise UsageError(
-                f"{place}: a node that is no broker has only the listeners of controller.listener.names",
-                "listeners=CONTROLLER://HOST:9093 and controller.listener.names=CONTROLLER",
+                f"{place}: a node without the broker role may have only the listeners in controller.listener.names",
+                "set listeners=CONTROLLER://HOST:9093 and controller.listener.names=CONTROLLER",
             )
         if self.is_controller:
             return
         if not self.voters and not self.seeds:
             raise UsageError(
-                f"{place}: this node has no vote, and nothing says where the quorum is",
-                f"name addresses of its voters: {_SEEDS}=HOST:PORT,HOST:PORT",
+                f"{place}: this node is not a controller, and no address of the quorum is set",
+                f"set the controllers' addresses: {_SEEDS}=HOST:PORT,HOST:PORT",
             )
 
     def _check_voters(self) -> None:
         voters, place = self.voters, self.place(_VOTERS)
         ids = [voter.node_id for voter in voters]
         if voters and self.is_controller and self.node_id not in ids:
-            raise UsageError(f"{place}: this node ({self.node_id}) is not among the voters", "name it too")
+            raise UsageError(
+                f"{place}: this node ({self.node_id}) is not among the voters",
+                "add this node to controller.quorum.voters",
+            )
         if not self.is_controller and self.node_id in ids:
-            raise UsageError(f"{place}: this node ({self.node_id}) is a voter", "process.roles=broker,controller it is")
+            raise UsageError(
+                f"{place}: this node ({self.node_id}) is a voter, but lacks the controller role",
+                "set process.roles=broker,controller",
+            )
         if len(set(ids)) < len(ids):
-            raise UsageError(f"{place}: a node is named twice", "each voter once, as ID@HOST:PORT")
+            raise UsageError(f"{place}: a node is named twice", "list each voter once, as ID@HOST:PORT")
         if self.is_controller and not self.controller_listeners and (len(voters) > 1 or self.joins):
             others = f"there are {len(voters)} voters" if voters else "the quorum has other members"
             raise UsageError(
-                f"{place if voters else self.place(_SEEDS)}: {others}, but no listener is open to them",
-                "name one in controller.listener.names and give its address in listeners",
+                f"{place if voters else self.place(_SEEDS)}: {others}, but this node has no controller listener",
+                "name a listener in controller.listener.names and give its address in listeners",
             )
         if len(voters) > 1 or self.joins or self.controller_listeners:
             self._be_swift()
@@ -414,7 +425,7 @@ class Settings:
             listener_settings.check(self, one, self.place("listeners"))
             if not is_loopback(one.host) and (way := listener_settings.way_to_require_a_login(self, one)):
                 where = f"listener {one.name} at {one.address}"
-                self.remarks.append(f"{where} is open to the outside, without a login; to require one: {way}")
+                self.remarks.append(f"{where} is open to the outside, without a login; to require a login, set {way}")
         self._check_advertised()
         self._check_prefixes()
         between_nodes.check_inter_broker_name(self)
@@ -430,16 +441,18 @@ class Settings:
             if _PROTOCOLS in self.given and listener in self._protocols():
                 self.remarks.append(f"{entry.place}: {name} has no effect while listeners lacks {listener}")
             else:
-                self._unknown(entry, f"there is no listener {listener}", f"there are {', '.join(sorted(names))}")
+                self._unknown(
+                    entry, f"there is no listener {listener}", f"use one of the listeners {', '.join(sorted(names))}"
+                )
 
     def _check_advertised(self) -> None:
         for one in (*self.advertised, *self.advertised_controllers):
             if one.host in EVERYWHERE:
                 raise UsageError(
-                    f"{self.place(_ADVERTISED if _ADVERTISED in self.given else 'listeners')}: nobody can reach "
-                    f"{one.name} at {one.address}, which is every address of their own machine",
-                    f"say where this machine is reached: {_ADVERTISED}={one.name}://HOST:{one.port}, "
-                    f"or write listeners={one.name}://:{one.port} to have its name told",
+                    f"{self.place(_ADVERTISED if _ADVERTISED in self.given else 'listeners')}: listener {one.name} "
+                    f"cannot advertise {one.address}, because clients cannot connect to a wildcard address",
+                    f"set this machine's address with {_ADVERTISED}={one.name}://HOST:{one.port}, or set "
+                    f"listeners={one.name}://:{one.port} to advertise its host name",
                 )
 
 
@@ -466,7 +479,7 @@ def _parsed(setting: SettingDefinition, entry: ConfigFileEntry) -> Value:
     try:
         return catalogue.parse(setting, entry.text)
     except BadValue as error:
-        reason = f"{setting.name} cannot be what its config provider has" if entry.is_provided else error
+        reason = f"the config provider returned an invalid value for {setting.name}" if entry.is_provided else error
         raise UsageError(f"{entry.place}: {reason}", setting.meaning) from None
 
 
@@ -476,9 +489,9 @@ def _hint(name: str) -> str:
 
     topic = CATALOGUE.get(name)
     if topic is not None and topic.synonyms:
-        return f"{name} belongs to topics; the default for all topics is {topic.synonyms[0].name}"
+        return f"{name} is a topic setting; the default for all topics is {topic.synonyms[0].name}"
     near = catalogue.similar(name, catalogue.broker_settings())
-    return f"did you mean {near}?" if near else "settings carry the names of Apache Kafka 4.4"
+    return f"did you mean {near}?" if near else "use the setting names of Apache Kafka 4.4"
 
 
 def _pair(text: str, place: str) -> tuple[str, str]:
@@ -509,5 +522,7 @@ def _listener(text: str, protocols: dict[str, str], place: str) -> ListenerAddre
     if not scheme or not colon or not port.isdigit() or not 0 <= int(port) <= 65535:
         raise UsageError(f"{place}: {text!r} is not NAME://host:port", "for example PLAINTEXT://127.0.0.1:9092")
     if name.upper() not in protocols:
-        raise UsageError(f"{place}: listener {name} has no protocol", "add it to listener.security.protocol.map")
+        raise UsageError(
+            f"{place}: listener {name} has no protocol", "add the listener to listener.security.protocol.map"
+        )
     return ListenerAddress(name.upper(), protocols[name.upper()], host.strip("[]"), int(port))

@@ -90,7 +90,7 @@ def _objection(entry: AccessControlEntry) -> str:
     if entry.resource_type == AclResource.CLUSTER and entry.resource_name != CLUSTER_NAME:
         return f"The only resource of type CLUSTER is named {CLUSTER_NAME}"
     if ":" not in entry.principal:
-        return f"{entry.principal} is no principal: its type is missing, as in User:{entry.principal}"
+        return f"{entry.principal} is not a principal: its type is missing, as in User:{entry.principal}"
     if not entry.host:
         return "The host of an ACL must not be empty"
     if "/" in entry.host and network_of(entry.host) is None:

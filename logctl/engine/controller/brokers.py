@@ -88,7 +88,7 @@ def _check_registration(controller: Controller, request: BrokerRegistrationReque
             errors.INCONSISTENT_CLUSTER_ID, f"This is cluster {cluster_id}, the broker belongs to {request.cluster_id}"
         )
     if not request.log_dirs:
-        raise WireError(errors.INVALID_REGISTRATION, "The broker names no log directory")
+        raise WireError(errors.INVALID_REGISTRATION, "The broker's registration has no log directory")
     offered = {feature.name: feature for feature in request.features}
     for name, level in sorted(controller.image.features.items()):
         feature = offered.get(name)
@@ -136,7 +136,7 @@ def unregister_broker(controller: Controller, request: UnregisterBrokerRequest) 
         raise WireError(errors.BROKER_ID_NOT_REGISTERED, f"Broker {request.broker_id} is not registered")
     if not broker.fenced:
         raise WireError(
-            errors.INVALID_REQUEST, f"Broker {request.broker_id} is alive; stop it for good before it is forgotten"
+            errors.INVALID_REQUEST, f"Broker {request.broker_id} is alive; stop it before you unregister it"
         )
     gone = UnregisterBrokerRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch)
     records = [gone, *without(ElectionRules(controller).after([gone]), broker.broker_id)]

@@ -48,7 +48,7 @@ class ConfigSource(IntEnum):
 Check = Callable[[Any], str | None]
 """Answers what is wrong with a typed value, or None."""
 
-_NO_EFFECT: Final = "It is accepted, but this engine does not act on it."
+_NO_EFFECT: Final = "The setting is accepted, but this engine does not act on it."
 
 
 class Synonym(NamedTuple):

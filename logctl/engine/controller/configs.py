@@ -164,7 +164,7 @@ def _change(list_default: ListDefault, after: dict[str, str], config: Any) -> No
     elif operation in (ConfigOperation.APPEND, ConfigOperation.SUBTRACT):
         after[name] = _edited_list(list_default(name), after.get(name), config)
     else:
-        raise WireError(errors.INVALID_REQUEST, f"{operation} is not a kind of config change")
+        raise WireError(errors.INVALID_REQUEST, f"Unknown config operation {operation}")
 
 
 def _given(config: Any) -> str:

@@ -22,7 +22,7 @@ def register_controller(
 ) -> Decision[ControllerRegistrationResponse]:
     """Write down what a controller says of itself. Raises WireError where the metadata.version has no record for it."""
     if controller.image.metadata_version < _SINCE_LEVEL:
-        raise WireError(errors.UNSUPPORTED_VERSION, "Controllers are registered from metadata.version 3.7-IV0 on")
+        raise WireError(errors.UNSUPPORTED_VERSION, "Registering controllers needs metadata.version 3.7-IV0 or later")
     record = stored.RegisterControllerRecord(
         controller_id=request.controller_id,
         incarnation_id=request.incarnation_id,
@@ -43,9 +43,11 @@ def unregister_controller(
 ) -> Decision[UnregisterControllerResponse]:
     """Forget a controller, which is not the one that leads. Raises WireError."""
     if request.controller_id == leader_id:
-        raise WireError(errors.INVALID_REQUEST, f"Controller {leader_id} leads, and cannot be unregistered meanwhile")
+        raise WireError(
+            errors.INVALID_REQUEST, f"Controller {leader_id} is the active controller and cannot be unregistered"
+        )
     if controller.image.metadata_version < _FORGOTTEN_SINCE_LEVEL:
-        raise WireError(errors.UNSUPPORTED_VERSION, "Controllers are unregistered from metadata.version 4.4-IV2 on")
+        raise WireError(errors.UNSUPPORTED_VERSION, "Unregistering controllers needs metadata.version 4.4-IV2 or later")
     if request.controller_id not in controller.image.controllers:
         raise WireError(
             errors.CONTROLLER_ID_NOT_REGISTERED, f"Controller {request.controller_id} is not registered"

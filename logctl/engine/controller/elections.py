@@ -99,7 +99,7 @@ def _elect(terms: ElectionRules, election: int, name: str, topic: TopicImage | N
         _check_preferred(terms, partition)
         return change(terms, topic, number, partition, wish=ElectionOptions.PREFERRED)
     if partition.leader != NO_LEADER:
-        raise WireError(errors.ELECTION_NOT_NEEDED, "The partition has a leader")
+        raise WireError(errors.ELECTION_NOT_NEEDED, "The partition already has a leader")
     record = change(terms, topic, number, partition, wish=ElectionOptions.UNCLEAN)
     if record is None:
         raise WireError(errors.ELIGIBLE_LEADERS_NOT_AVAILABLE, "None of the replicas is alive")
@@ -109,8 +109,8 @@ def _elect(terms: ElectionRules, election: int, name: str, topic: TopicImage | N
 def _check_preferred(terms: ElectionRules, partition: PartitionRegistration) -> None:
     wanted = partition.replicas[0]
     if partition.leader == wanted:
-        raise WireError(errors.ELECTION_NOT_NEEDED, "The preferred replica leads already")
+        raise WireError(errors.ELECTION_NOT_NEEDED, "The preferred replica is already the leader")
     if wanted not in partition.isr or not terms.may_lead(partition, wanted):
         raise WireError(
-            errors.PREFERRED_LEADER_NOT_AVAILABLE, f"Broker {wanted}, the preferred one, is not alive and in sync"
+            errors.PREFERRED_LEADER_NOT_AVAILABLE, f"The preferred leader, broker {wanted}, is offline or out of sync"
         )

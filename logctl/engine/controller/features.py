@@ -79,23 +79,23 @@ def _check(controller: Controller, update: FeatureUpdateKey, updates: list[Featu
         raise _refused(update, f"there is no upgrade type {update.upgrade_type}")
     if name not in SUPPORTED_FEATURES:
         known = name in RUNNABLE_FEATURES
-        raise _refused(update, "this engine does not serve the feature" if known else "there is no such feature")
+        raise _refused(update, "this engine does not support the feature" if known else "there is no such feature")
     lowest, highest = SUPPORTED_FEATURES[name]
     if not lowest <= level <= highest:
-        raise _refused(update, f"this controller runs levels {lowest} to {highest}")
+        raise _refused(update, f"this controller supports levels {lowest} to {highest}")
     if name == ELIGIBLE_FEATURE and level and _metadata_level(controller.image, updates) < ELIGIBLE_SINCE:
-        raise _refused(update, f"it needs metadata.version {ELIGIBLE_SINCE} (4.0-IV1) or later")
+        raise _refused(update, f"the feature needs metadata.version {ELIGIBLE_SINCE} (4.0-IV1) or later")
     for broker in controller.image.brokers.values():
         lowest, highest = broker.features.get(name, (0, 0))
         if level and not lowest <= level <= highest:
-            raise _refused(update, f"broker {broker.broker_id} runs levels {lowest} to {highest}")
+            raise _refused(update, f"broker {broker.broker_id} supports levels {lowest} to {highest}")
     if level < controller.image.features.get(name, 0):
         _check_downgrade(update)
 
 
 def _check_downgrade(update: FeatureUpdateKey) -> None:
     if update.upgrade_type == UpgradeType.UPGRADE and not update.allow_downgrade:
-        raise _refused(update, "the level would fall, which must be asked for as a downgrade")
+        raise _refused(update, "a lower level must be requested as a downgrade")
     if update.feature == METADATA_VERSION:
         raise _refused(update, "a lower metadata.version could not hold everything that is in the metadata log")
 

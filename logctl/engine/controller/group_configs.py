@@ -35,11 +35,11 @@ _TABLE: Final = (
     ),
     config(
         "consumer.heartbeat.interval.ms", "int", "5000", at_least(1), "group.consumer.heartbeat.interval.ms",
-        "* How often members of this consumer group report.",
+        "* How often members of this consumer group send heartbeats.",
     ),
     config(
         "consumer.session.timeout.ms", "int", "45000", at_least(1), "group.consumer.session.timeout.ms",
-        "* A member of this consumer group that is silent for this long is removed.",
+        "* A member of this consumer group that sends no heartbeat for this long is removed.",
     ),
     config(
         "errors.deadletterqueue.copy.record.enable", "bool", "false", anything, "",
@@ -59,19 +59,19 @@ _TABLE: Final = (
     ),
     config(
         "share.auto.offset.reset", "string", "latest", _reset, "",
-        "Where this share group begins to read: at the end, at the beginning, or a while ago.",
+        "Where this share group starts to read: latest, earliest or by_duration.",
     ),
     config(
         "share.delivery.count.limit", "int", "5", at_least(2), "group.share.delivery.count.limit",
-        "A record that was delivered this often to this share group without success is given up.",
+        "Maximum delivery attempts for a record in this share group.",
     ),
     config(
         "share.heartbeat.interval.ms", "int", "5000", at_least(1), "group.share.heartbeat.interval.ms",
-        "How often members of this share group report.",
+        "How often members of this share group send heartbeats.",
     ),
     config(
         "share.isolation.level", "string", "read_uncommitted", one_of("read_committed", "read_uncommitted"), "",
-        "Whether this share group sees records of transactions that are undecided or were aborted.",
+        "Whether this share group sees records of open or aborted transactions.",
     ),
     config(
         "share.partition.max.record.locks", "int", "2000", at_least(100), "group.share.partition.max.record.locks",
@@ -87,11 +87,11 @@ _TABLE: Final = (
     ),
     config(
         "share.session.timeout.ms", "int", "45000", at_least(1), "group.share.session.timeout.ms",
-        "A member of this share group that is silent for this long is removed.",
+        "A member of this share group that sends no heartbeat for this long is removed.",
     ),
     config(
         "streams.acceptable.recovery.lag", "long", "10000", at_least(0), "group.streams.acceptable.recovery.lag",
-        "Offsets that a warm-up task of this streams group may lack and count as caught up.", internal=True,
+        "Maximum lag at which a warm-up task of this streams group counts as caught up.", internal=True,
     ),
     config(
         "streams.assignment.interval.ms", "int", "1000", at_least(0), "group.streams.assignment.interval.ms",
@@ -99,7 +99,7 @@ _TABLE: Final = (
     ),
     config(
         "streams.assignor.name", "string", None, one_of("sticky"), "",
-        "Way of dividing tasks among the members of this streams group.",
+        "Assignor that distributes tasks among the members of this streams group.",
     ),
     config(
         "streams.assignor.offload.enable", "bool", "true", anything, "group.streams.assignor.offload.enable",
@@ -107,11 +107,11 @@ _TABLE: Final = (
     ),
     config(
         "streams.heartbeat.interval.ms", "int", "5000", at_least(1), "group.streams.heartbeat.interval.ms",
-        "How often members of this streams group report.",
+        "How often members of this streams group send heartbeats.",
     ),
     config(
         "streams.initial.rebalance.delay.ms", "int", "3000", at_least(0), "group.streams.initial.rebalance.delay.ms",
-        "How long this streams group waits for more members before it is first divided.",
+        "How long this streams group waits for more members before its first rebalance.",
     ),
     config(
         "streams.num.standby.replicas", "int", "0", at_least(0), "group.streams.num.standby.replicas",
@@ -127,7 +127,7 @@ _TABLE: Final = (
     ),
     config(
         "streams.session.timeout.ms", "int", "45000", at_least(1), "group.streams.session.timeout.ms",
-        "A member of this streams group that is silent for this long is removed.",
+        "A member of this streams group that sends no heartbeat for this long is removed.",
     ),
     config(
         "streams.task.offset.interval.ms", "int", "60000", at_least(1), "group.streams.task.offset.interval.ms",

@@ -42,7 +42,9 @@ def heartbeat(controller: Controller, request: BrokerHeartbeatRequest) -> Decisi
     if broker is None:
         raise WireError(errors.BROKER_ID_NOT_REGISTERED, f"Broker {request.broker_id} is not registered")
     if broker.epoch != request.broker_epoch:
-        raise WireError(errors.STALE_BROKER_EPOCH, f"Broker {request.broker_id} has registered anew since")
+        raise WireError(
+            errors.STALE_BROKER_EPOCH, f"Broker {request.broker_id} has registered again with another epoch"
+        )
     caught_up = request.current_metadata_offset >= broker.epoch
     terms = ElectionRules(controller)
     records = told_directories(terms, broker, request.offline_log_dirs, request.cordoned_log_dirs)

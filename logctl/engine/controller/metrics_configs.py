@@ -26,8 +26,8 @@ CATALOGUE: Final[dict[str, ConfigDefinition]] = {
             "interval.ms", "int", "300000", between(100, 3_600_000), "",
             "How often clients push the metrics of this subscription.",
         ),
-        config("match", "list", "", _matches, "", "Which clients it is for: attribute=expression pairs."),
-        config("metrics", "list", "", anything, "", "Prefixes of the names of the metrics wanted; * for all."),
+        config("match", "list", "", _matches, "", "Clients to match, as attribute=expression pairs."),
+        config("metrics", "list", "", anything, "", "Name prefixes of the metrics that clients push; * for all."),
     )
 }  # fmt: skip
 

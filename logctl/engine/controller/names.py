@@ -18,7 +18,9 @@ _LEGAL: Final = re.compile(r"[a-zA-Z0-9._-]+")
 def check_topic_name(name: str) -> None:
     """Raises WireError INVALID_TOPIC_EXCEPTION with a sentence, or INVALID_REQUEST for the metadata log's own name."""
     if name == METADATA_TOPIC:
-        raise WireError(errors.INVALID_REQUEST, f"{METADATA_TOPIC} belongs to the cluster and cannot be created")
+        raise WireError(
+            errors.INVALID_REQUEST, f"{METADATA_TOPIC} is reserved for cluster metadata and cannot be created"
+        )
     reason = _objection(name)
     if reason:
         raise WireError(errors.INVALID_TOPIC_EXCEPTION, f"Topic name is invalid: {reason}")
@@ -33,7 +35,7 @@ def _objection(name: str) -> str:
     if not name:
         return "it is empty"
     if name in (".", ".."):
-        return f"'{name}' would be a directory"
+        return f"'{name}' is a reserved directory name"
     if len(name) > MAX_LENGTH:
         return f"it has {len(name)} characters, at most {MAX_LENGTH} are allowed"
     if not _LEGAL.fullmatch(name):

@@ -45,7 +45,8 @@ def _grow(controller: Controller, wanted: CreatePartitionsTopic) -> list[Any]:
     have = len(topic.partitions)
     if wanted.count <= have:
         raise WireError(
-            errors.INVALID_PARTITIONS, f"Topic '{wanted.name}' has {have} partition(s), which can only become more"
+            errors.INVALID_PARTITIONS,
+            f"Topic '{wanted.name}' has {have} partition(s); the number can only be increased",
         )
     more = wanted.count - have
     if more > MAX_PARTITIONS_PER_REQUEST:

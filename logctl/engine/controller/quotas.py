@@ -114,7 +114,7 @@ def _limits_of(entity: QuotaEntity) -> Mapping[str, int | None]:
         raise WireError(errors.INVALID_REQUEST, "A quota needs a user, a client id or an address")
     for kind, name in entity:
         if kind not in (USER, CLIENT_ID, IP):
-            raise WireError(errors.INVALID_REQUEST, f"There are no quotas by {kind!r}")
+            raise WireError(errors.INVALID_REQUEST, f"Unknown quota entity type {kind!r}")
         if kinds.count(kind) > 1:
             raise WireError(errors.INVALID_REQUEST, f"The entity names {kind} more than once")
         if name == "":
@@ -137,13 +137,13 @@ def _check_address(name: str | None) -> None:
 
 def _check_limit(allowed: Mapping[str, int | None], key: str, value: float) -> None:
     if key not in allowed:
-        raise WireError(errors.INVALID_REQUEST, f"{key!r} cannot be limited here; there are {', '.join(allowed)}")
+        raise WireError(errors.INVALID_REQUEST, f"{key!r} is not a quota of this entity type; use {', '.join(allowed)}")
     if not value > 0 or math.isinf(value):
         raise WireError(errors.INVALID_REQUEST, f"{key} must be a number greater than 0")
     largest = allowed[key]
     if largest is None:
         return
     if value > largest:
-        raise WireError(errors.INVALID_REQUEST, f"{key} is at most {largest}")
+        raise WireError(errors.INVALID_REQUEST, f"{key} must be at most {largest}")
     if abs(int(value + _ROUNDING) - value) > _ROUNDING:
         raise WireError(errors.INVALID_REQUEST, f"{key} must be a whole number")

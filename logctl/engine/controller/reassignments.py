@@ -81,7 +81,7 @@ def _alter(
     if wanted is None:
         if not partition.adding and not partition.removing:
             raise WireError(errors.NO_REASSIGNMENT_IN_PROGRESS, f"{name}-{number} is not being reassigned")
-        target = _before_it(terms, topic, partition, "take its reassignment back")
+        target = _before_it(terms, topic, partition, "cancel the reassignment")
     else:
         _check(terms, partition, wanted, may_resize)
         target = _towards(terms, topic, partition, tuple(wanted))
@@ -94,7 +94,7 @@ def _check(terms: ElectionRules, partition: PartitionRegistration, wanted: list[
     if not may_resize and len(wanted) != size:
         raise WireError(
             errors.INVALID_REPLICATION_FACTOR,
-            f"The partition has {size} replica(s) and is to have {len(wanted)}, which this request forbids",
+            f"The request does not allow changing the replication factor from {size} to {len(wanted)}",
         )
 
 
@@ -117,7 +117,7 @@ def _before_it(
     if not terms.may_lose(topic):
         raise WireError(
             errors.INVALID_REPLICA_ASSIGNMENT,
-            f"To {purpose} would lose records: only the new replicas are in sync. Wait for an old one to catch up",
+            f"To {purpose} would lose records: only the new replicas are in sync. Wait for an old replica to catch up",
         )
     return target._replace(isr=(old[0],), leader_recovery_state=RECOVERING)
 
@@ -140,7 +140,8 @@ def _towards(
         if _loses_records(partition, kept):
             raise WireError(
                 errors.INVALID_REPLICA_ASSIGNMENT,
-                "That would lose records: only replicas that are not to stay are in sync. Wait for another to catch up",
+                "The reassignment would lose records: only replicas to be removed are in sync. Wait for another "
+                "replica to catch up",
             )
         base = with_replicas(partition, kept)._replace(isr=isr)
     leaving = tuple(one for one in old if one not in wanted)

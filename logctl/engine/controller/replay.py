@@ -218,7 +218,7 @@ def _clear_elr(draft: Draft, record: Any) -> None:
     names = [record.topic_name] if record.topic_name else list(topics)
     for name in names:
         if name not in topics:
-            raise InconsistentRecord(f"eligible replicas of topic {name} are cleared, which does not exist")
+            raise InconsistentRecord(f"a record clears the eligible replicas of topic {name}, which does not exist")
         partitions = draft.partitions(topics[name].topic_id)
         for number, partition in list(partitions.items()):
             if partition.elr or partition.last_known_elr:

@@ -78,8 +78,7 @@ _TABLE: Final = (
     ),
     config(
         "delete.retention.ms", "long", "86400000", at_least(0), "log.cleaner.delete.retention.ms",
-        "* How long a deletion marker stays in a compacted topic, so that a consumer that started before still sees "
-        "it.",
+        "* How long a tombstone stays in a compacted topic, so that a consumer that started before still sees it.",
     ),
     config(
         "errors.deadletterqueue.group.enable", "bool", "false", anything, "",
@@ -91,15 +90,16 @@ _TABLE: Final = (
     ),
     config(
         "flush.messages", "long", _MAX_LONG, at_least(1), "log.flush.interval.messages",
-        "* Flush to disk after this many records; 1 flushes each. Acknowledgements may wait for flushes without this.",
+        "* Flush to disk after this many records. Independently, log.flush.policy can make acknowledgements wait for "
+        "a flush.",
     ),
     config(
         "flush.ms", "long", _MAX_LONG, at_least(0), "log.flush.interval.ms log.flush.scheduler.interval.ms",
-        "* Flush to disk at the latest this long after a write.",
+        "* Maximum time between a write and its flush to disk.",
     ),
     config(
         "follower.replication.throttled.replicas", "list", "", _throttled, "",
-        "* Replicas whose copying is held to the follower throttle: partition:broker pairs, or * for all.",
+        "* Replicas that the follower replication throttle applies to: partition:broker pairs, or * for all.",
     ),
     config(
         "index.interval.bytes", "int", "4096", at_least(0), "log.index.interval.bytes",
@@ -111,7 +111,7 @@ _TABLE: Final = (
     ),
     config(
         "leader.replication.throttled.replicas", "list", "", _throttled, "",
-        "* Replicas whose copying by followers is held to the leader throttle: partition:broker pairs, or * for all.",
+        "* Replicas that the leader replication throttle applies to: partition:broker pairs, or * for all.",
     ),
     config(
         "local.retention.bytes", "long", "-2", at_least(-2), "log.local.retention.bytes",
@@ -123,7 +123,7 @@ _TABLE: Final = (
     ),
     config(
         "max.compaction.lag.ms", "long", _MAX_LONG, at_least(1), "log.cleaner.max.compaction.lag.ms",
-        "* The longest a record of a compacted topic may stay uncompacted.",
+        "* Maximum time that a record of a compacted topic stays uncompacted.",
     ),
     config(
         "max.decompressed.message.bytes", "int", "2147483639", between(1, 2147483639), "max.decompressed.message.bytes",
@@ -131,15 +131,15 @@ _TABLE: Final = (
     ),
     config(
         "max.message.bytes", "int", "1048588", at_least(0), "message.max.bytes",
-        "* The largest record batch the topic takes, after compression.",
+        "* The largest record batch the topic accepts, after compression.",
     ),
     config(
         "message.timestamp.after.max.ms", "long", "3600000", at_least(0), "log.message.timestamp.after.max.ms",
-        "* How far a record's timestamp may lie ahead of the broker's clock.",
+        "* How far a record's timestamp may be ahead of the broker's clock.",
     ),
     config(
         "message.timestamp.before.max.ms", "long", _MAX_LONG, at_least(0), "log.message.timestamp.before.max.ms",
-        "* How far a record's timestamp may lie behind the broker's clock.",
+        "* How far a record's timestamp may be behind the broker's clock.",
     ),
     config(
         "message.timestamp.type", "string", "CreateTime", one_of("CreateTime", "LogAppendTime"),
@@ -148,15 +148,15 @@ _TABLE: Final = (
     ),
     config(
         "min.cleanable.dirty.ratio", "double", "0.5", between(0, 1), "log.cleaner.min.cleanable.ratio",
-        "* Share of a compacted log that must be uncompacted before compaction is worth its while.",
+        "* Fraction of a log that must be uncompacted before the log is compacted.",
     ),
     config(
         "min.compaction.lag.ms", "long", "0", at_least(0), "log.cleaner.min.compaction.lag.ms",
-        "* The shortest a record of a compacted topic stays uncompacted.",
+        "* Minimum time that a record of a compacted topic stays uncompacted.",
     ),
     config(
         "min.insync.replicas", "int", "1", at_least(1), "min.insync.replicas",
-        "* In-sync replicas, the leader included, without which a write with acks=all is refused.",
+        "* Minimum number of in-sync replicas, the leader included, for a write with acks=all.",
     ),
     config(
         "preallocate", "bool", "false", anything, "log.preallocate",
@@ -164,7 +164,7 @@ _TABLE: Final = (
     ),
     config(
         "remote.copy.lag.bytes", "long", "-1", at_least(-1), "log.remote.copy.lag.bytes",
-        "With tiered storage: a segment is copied when this many newer bytes are here; -1 follows local retention.",
+        "With tiered storage: a segment is copied once this many newer bytes follow it; -1 follows local retention.",
     ),
     config(
         "remote.copy.lag.ms", "long", "0", at_least(-1), "log.remote.copy.lag.ms",
@@ -193,7 +193,7 @@ _TABLE: Final = (
     ),
     config(
         "segment.bytes", "int", "1073741824", at_least(1048576), "log.segment.bytes",
-        "* Size at which a new segment file is begun. Retention works in whole segments.",
+        "* Size at which a new segment file is rolled. Retention works in whole segments.",
     ),
     config(
         "segment.index.bytes", "int", "10485760", at_least(4), "log.index.size.max.bytes",
@@ -201,15 +201,15 @@ _TABLE: Final = (
     ),
     config(
         "segment.jitter.ms", "long", "0", at_least(0), "log.roll.jitter.ms log.roll.jitter.hours*3600000",
-        "* Upper end of a random delay of segment.ms, so that partitions do not all roll at once.",
+        "* Maximum random jitter of segment.ms, so that partitions do not all roll at once.",
     ),
     config(
         "segment.ms", "long", "604800000", at_least(1), "log.roll.ms log.roll.hours*3600000",
-        "* Age at which a new segment file is begun even when the old one is not full.",
+        "* Age at which a new segment file is rolled even when the old one is not full.",
     ),
     config(
         "unclean.leader.election.enable", "bool", "false", anything, "unclean.leader.election.enable",
-        "* Whether a replica that is not in sync may lead as a last resort, at the price of lost records.",
+        "* Whether a replica that is not in sync may lead as a last resort, at the risk of losing records.",
     ),
 )  # fmt: skip
 
@@ -280,7 +280,7 @@ def _for_all(line: ConfigDefinition) -> Check:
 
 
 def _some_time(value: int) -> str | None:
-    return None if value else "it would delete every record at once; -1 keeps records without limit of time"
+    return None if value else "this value would delete every record at once; use -1 for unlimited retention"
 
 
 _CHECKS_FOR_ALL: Final[dict[str, Check]] = {"retention.ms": _some_time, "flush.ms": anything}

@@ -155,7 +155,7 @@ def _manual_replicas(controller: Controller, topic: CreatableTopic) -> list[tupl
     if topic.replication_factor != -1 or topic.num_partitions != -1:
         raise WireError(
             errors.INVALID_REQUEST,
-            "With a replica assignment by hand, the number of partitions and the replication factor must be -1",
+            "With a manual replica assignment, the number of partitions and the replication factor must be -1",
         )
     chosen: dict[int, tuple[int, ...]] = {}
     factor: int | None = None

@@ -67,8 +67,8 @@ def feature_objection(name: str, level: int) -> str | None:
     if lowest <= level <= highest:
         return None
     if name == "metadata.version":
-        return f"its metadata.version is {level_name(level)}, this version reads up to {level_name(highest)}"
-    return f"its feature {name} is at level {level}, this version runs at most {highest}"
+        return f"metadata.version is {level_name(level)}, but logctl reads only up to {level_name(highest)}"
+    return f"feature {name} is at level {level}, but logctl supports at most {highest}"
 
 
 def served_features(finalized: Mapping[str, int]) -> dict[str, int]:

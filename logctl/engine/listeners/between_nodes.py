@@ -40,7 +40,7 @@ def check_inter_broker_name(settings: Settings) -> None:
         raise _no_listener(settings, settings.place(given[0]))
     if len(given) == 2 and listener.protocol != settings.text(_PROTOCOL):
         raise UsageError(
-            f"{settings.place(_PROTOCOL)}: the inter-broker listener {listener.name} speaks {listener.protocol}",
+            f"{settings.place(_PROTOCOL)}: the inter-broker listener {listener.name} uses {listener.protocol}",
             f"keep either {_NAME} or {_PROTOCOL}",
         )
 

@@ -30,7 +30,8 @@ def check_certificates(own: ListenerSettings, before: SecuredListener, after: Se
     if lost and not own.value("ssl.allow.san.changes"):
         raise UsageError(
             f"listener {own.name}: the new certificate is not valid for {', '.join(sorted(lost))}",
-            "Issue it with these names; to drop them, restart the node or set ssl.allow.san.changes=true",
+            "Issue the certificate with the old host names; to drop them, restart the node or set "
+            "ssl.allow.san.changes=true",
         )
 
 
@@ -40,7 +41,7 @@ def check_subject(own: ListenerSettings, before: SecuredListener, after: Secured
     if old != new and not own.value("ssl.allow.dn.changes"):
         raise UsageError(
             f"listener {own.name}: the new certificate is for {new}, not for {old}",
-            "Keep the subject; to change it, restart the node or set ssl.allow.dn.changes=true",
+            "Keep the certificate's subject; to change it, restart the node or set ssl.allow.dn.changes=true",
         )
 
 

@@ -71,14 +71,18 @@ class ListenerMechanisms:
 
         url = own.text("sasl.oauthbearer.jwks.endpoint.url")
         if not url:
-            raise UsageError("sasl.oauthbearer.jwks.endpoint.url is not set", "name the keys of the identity provider")
+            raise UsageError(
+                "sasl.oauthbearer.jwks.endpoint.url is not set",
+                "set the URL of the identity provider's signing keys (JWKS)",
+            )
         for expected, waiver in (
             ("sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer"),
             ("sasl.oauthbearer.expected.audience", "sasl.oauthbearer.allow.unverified.audience"),
         ):
             if not own.items(expected) and not own.value(waiver):
                 raise UsageError(
-                    f"without {expected}, tokens for other services would pass", f"set it, or {waiver}=true"
+                    f"without {expected}, tokens for other services would be accepted",
+                    f"set {expected}, or {waiver}=true",
                 )
         self._keys = self._keys or ProviderKeys(
             url,
@@ -100,7 +104,7 @@ def _kerberos(own: ListenerSettings) -> Callable[[], ServerExchange]:
     if not options.get("keyTab") or not options.get("principal"):
         raise UsageError(
             f"listener.name.{own.name.lower()}.gssapi.sasl.jaas.config names no keyTab and principal",
-            "set it, or choose other mechanisms: sasl.enabled.mechanisms=SCRAM-SHA-512",
+            "set keyTab and principal, or choose other mechanisms: sasl.enabled.mechanisms=SCRAM-SHA-512",
         )
     from logctl.security.sasl.kerberos import KerberosAcceptor
 

@@ -60,11 +60,11 @@ class ListenerReload:
                 self._listeners[name] = self._replacement(self._settings, before)
             except UsageError as error:
                 self._refusing.add(name)
-                self._say("settings", f"{error.message}. The listener stays as it was. {error.hint}".strip())
+                self._say("settings", f"{error.message}. The listener is unchanged. {error.hint}".strip())
             else:
                 changed = True
                 self._refusing.discard(name)
-                self._say("settings", f"Listener {name} has loaded its certificates and settings anew")
+                self._say("settings", f"Listener {name} has reloaded its certificates and settings")
         self._refresh_mechanisms()
         return changed and self._refusing.isdisjoint(self._between_nodes)
 
@@ -86,8 +86,10 @@ class ListenerReload:
         for outgoing in () if settings.is_controller else settings.towards_controllers:
             wanted, now = (ListenerSettings(one, outgoing) for one in (settings, self._settings))
             if wanted.tls() not in (now.tls(), now.of_file("").tls()):
-                hint = "Replace the files of its stores, or change its settings file"
-                raise UsageError(f"this broker has no listener {outgoing.name} to check new stores with", hint)
+                hint = "Replace the keystore and truststore files, or change the broker's settings file"
+                raise UsageError(
+                    f"this broker has no listener {outgoing.name} to check a new keystore or truststore with", hint
+                )
         for before in self._listeners.values():
             if _source(settings, before) != _source(self._settings, before):
                 listener_settings.check(settings, before.address, "with this change")

@@ -144,15 +144,15 @@ class ListenerSettings:
 def check(settings: Settings, address: ListenerAddress, place: str) -> None:
     """Raises UsageError when a listener lacks what its protocol needs. Files are not read here."""
     if address.protocol not in PROTOCOLS:
-        hint = f"there are {', '.join(PROTOCOLS)}: listener.security.protocol.map={address.name}:SASL_SSL"
+        hint = f"use one of {', '.join(PROTOCOLS)}, for example listener.security.protocol.map={address.name}:SASL_SSL"
         raise UsageError(f"{place}: listener {address.name} has the unknown protocol {address.protocol}", hint)
     own = ListenerSettings(settings, address)
     if own.has_sasl:
         _check_sasl(own, place)
     if own.has_tls and not any(own.text(name) for name in _CERTIFICATE):
         raise UsageError(
-            f"{place}: listener {own.name} speaks TLS and has no certificate",
-            "name a file in PEM with its private key and certificates: ssl.keystore.location=FILE",
+            f"{place}: listener {own.name} uses TLS but has no certificate",
+            "name a PEM file with the listener's private key and certificates: ssl.keystore.location=FILE",
         )
 
 
@@ -160,13 +160,13 @@ def _check_sasl(own: ListenerSettings, place: str) -> None:
     if not own.mechanisms:
         asked = ", ".join(own.items("sasl.enabled.mechanisms")) or "none"
         raise UsageError(
-            f"{place}: listener {own.name} requires a login, and this node serves none of its mechanisms ({asked})",
+            f"{place}: listener {own.name} requires a login, but this node supports none of its mechanisms ({asked})",
             f"name one of {', '.join(SERVED)}: sasl.enabled.mechanisms=SCRAM-SHA-512",
         )
     if own.mechanisms == ("PLAIN",) and not own.plain_users():
         setting = f"listener.name.{own.name.lower()}.plain.sasl.jaas.config"
         raise UsageError(
-            f"{place}: nobody can log in at listener {own.name}: PLAIN has no users",
+            f"{place}: no client can log in at listener {own.name}: PLAIN has no users",
             f'{setting}={jaas.PLAIN_MODULE} required user_NAME="PASSWORD";',
         )
 

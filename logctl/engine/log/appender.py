@@ -198,7 +198,7 @@ class Appender:
 
     def _stage_checked(self, view: memoryview, leader_epoch: int, now_ms: int, origin: str) -> Appended:
         if self.failed is not None:
-            raise WireError(KAFKA_STORAGE_ERROR, f"{self.name} takes no more writes: {self.failed.message}")
+            raise WireError(KAFKA_STORAGE_ERROR, f"{self.name} accepts no more writes: {self.failed.message}")
         headers = split(view)
         if origin == CLIENT:
             headers = [(0, admit_from_client(view, headers, self._config, now_ms))]
@@ -472,7 +472,7 @@ class Appender:
             try:
                 self._snapshots.write(sealed.end_offset, sealed.producers, durable=False)
             except DiskFault as fault:
-                self.notes.append(f"{fault.message}; the next recovery will take longer for it")
+                self.notes.append(f"{fault.message}; the next recovery will take longer")
 
     def _write_aborted(self, segment: Segment, entry: AbortedTransaction) -> None:
         """Without its entry an aborted transaction would be read as committed: the log does depend on this file."""

@@ -60,14 +60,14 @@ def parse_lines(data: bytes, fields: int) -> list[list[str]]:
     try:
         lines = data.decode("utf-8").splitlines()
     except UnicodeDecodeError:
-        raise ValueError("it is not text") from None
+        raise ValueError("the file is not text") from None
     if not lines or lines[0].strip() != "0":
-        raise ValueError("its version is not 0")
+        raise ValueError("the file's version is not 0")
     if len(lines) < 2 or not lines[1].strip().isdigit():
-        raise ValueError("it does not say how many lines follow")
+        raise ValueError("the line count is missing")
     rows = [line.split() for line in lines[2:] if line.strip()]
     if len(rows) != int(lines[1]):
-        raise ValueError(f"{lines[1].strip()} lines are announced, {len(rows)} are there")
+        raise ValueError(f"expected {lines[1].strip()} lines, found {len(rows)}")
     if any(len(row) != fields for row in rows):
         raise ValueError(f"a line does not have {fields} fields")
     return rows

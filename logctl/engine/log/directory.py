@@ -65,14 +65,14 @@ def read_topic_id(disk: Disk, path: str, notes: list[str]) -> bytes | None:
     try:
         return _parse(disk.read_file(file))
     except ValueError as problem:
-        set_aside(disk, file, f"It cannot be read ({problem})", notes)
+        set_aside(disk, file, f"The topic id file cannot be read ({problem})", notes)
         return None
 
 
 def _parse(data: bytes) -> bytes:
     fields = dict(line.split(": ", 1) for line in data.decode("utf-8").splitlines() if ": " in line)
     if fields.get("version") != "0":
-        raise ValueError("its version is not 0")
+        raise ValueError("the file's version is not 0")
     return decode_id(fields.get("topic_id", ""))
 
 

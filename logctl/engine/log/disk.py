@@ -43,10 +43,10 @@ class DiskFault(LogctlError):
 
 
 _HINTS = {
-    errno.ENOSPC: "Free space on this file system, or shorten the retention of its topics",
-    errno.EDQUOT: "Raise the quota of this user, or shorten the retention of its topics",
+    errno.ENOSPC: "Free up space on the file system, or shorten the retention of its topics",
+    errno.EDQUOT: "Raise the disk quota of the node's user, or shorten the retention of topics",
     errno.EIO: "The device reports errors: look at the kernel's messages, and copy the data while it can be read",
-    errno.EACCES: "The user that runs the node needs to read and write this path",
+    errno.EACCES: "Give the user that runs the node read and write access to the path",
     errno.EROFS: "The file system is mounted read-only, often after an error: look at the kernel's messages",
     errno.EMFILE: "Raise the limit of open files (ulimit -n)",
 }
@@ -230,19 +230,19 @@ class RealDisk:
         try:
             return os.stat(path).st_size
         except OSError as error:
-            raise _fault("Looking at", path, error) from None
+            raise _fault("Reading the status of", path, error) from None
 
     def modified_ms(self, path: str) -> int:
         try:
             return os.stat(path).st_mtime_ns // 1_000_000
         except OSError as error:
-            raise _fault("Looking at", path, error) from None
+            raise _fault("Reading the status of", path, error) from None
 
     def space(self, path: str) -> tuple[int, int]:
         try:
             volume = os.statvfs(path)
         except OSError as error:
-            raise _fault("Looking at", path, error) from None
+            raise _fault("Reading the status of", path, error) from None
         return volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize
 
     def read_file(self, path: str) -> bytes:

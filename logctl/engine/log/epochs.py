@@ -31,7 +31,7 @@ class LeaderEpochs:
         entries = [(int(epoch), int(start)) for epoch, start in parse_lines(data, 2)]
         for before, after in pairwise(entries):
             if not (before[0] < after[0] and before[1] <= after[1]):
-                raise ValueError("its epochs and offsets do not rise")
+                raise ValueError("the epochs and offsets are not in increasing order")
         return cls(entries)
 
     def encode(self) -> bytes:

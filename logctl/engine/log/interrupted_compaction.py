@@ -34,7 +34,7 @@ def finish_cleaning(disk: Disk, path: str, names: Sequence[str], notes: list[str
     unfinished = {name for name in names if name.endswith(CLEANED) or (name.endswith(SWAP) and _base(name) >= limit)}
     swaps = sorted(name for name in names if name.endswith(_LOG_SWAP) and name not in unfinished)
     if not all(_is_whole(disk, f"{path}/{name}") for name in swaps):
-        notes.append(f"{path}: what an interrupted compaction left is damaged and was not touched")
+        notes.append(f"{path}: the files of an interrupted compaction are damaged and were left unchanged")
         return [name for name in names if not name.endswith((CLEANED, SWAP))]
     _remove(disk, path, unfinished)
     replaced = _replaced(disk, path, names, swaps)

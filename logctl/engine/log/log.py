@@ -139,7 +139,7 @@ class Log(Appender):
         log._new_directory = found.new or not (clean or is_synced or log._active.size)
         log._grown = not (clean or found.new) or bool(notes)
         if log_start_offset is not None and log_start_offset > log.end_offset:
-            notes.append(f"{path} ends at {log.end_offset}, before its start offset {log_start_offset}: it begins anew")
+            notes.append(f"{path} ends at {log.end_offset}, before its start offset {log_start_offset}: reset to empty")
             log.truncate_fully_at(log_start_offset, now_ms)
         log._replace_lost_snapshot()
         return log
@@ -150,7 +150,7 @@ class Log(Appender):
             try:
                 self._save_producers(durable=True)
             except DiskFault as fault:
-                self.notes.append(f"A lost producer snapshot is not replaced: {fault.message}")
+                self.notes.append(f"A lost producer snapshot could not be replaced: {fault.message}")
 
     @property
     def leader_epoch(self) -> int:
@@ -305,7 +305,7 @@ class Log(Appender):
             return ""
         following = segments[1].base
         is_loss = Gaps(self._disk, self.path, compacts=self._config.compacts).loss(base, ends, following)
-        return f"there is nothing between offset {ends} and {following}" if is_loss else ""
+        return f"the records between offset {ends} and {following} are missing" if is_loss else ""
 
     def offset_for_timestamp(self, timestamp: int, up_to_offset: int) -> Stamp | None:
         """(offset, timestamp, leader epoch) of the first record not older than `timestamp` (ms)."""
@@ -375,7 +375,7 @@ class Log(Appender):
         if segment in self._unsealed:
             self._unsealed.remove(segment)
         if self._was_taken_back(segment) and position < segment.size:
-            self.notes.append(f"What is cut off had been taken back: it is kept as {segment.keep_tail(position)}")
+            self.notes.append(f"Restored records were truncated; a copy is kept as {segment.keep_tail(position)}")
         self._after_cut(segment.cut(offset, position))
 
     def truncate_fully_at(self, offset: int, now_ms: int = 0) -> None:
@@ -403,7 +403,7 @@ class Log(Appender):
         self._has_set_aside = False
         size = set_aside_bytes(self._disk, self.path)
         if size > _TAKEN_BACK_AT_ONCE_BYTES:
-            self.notes.append(f"{size >> 20} MiB that were set aside as *.damaged are too much to be taken back here")
+            self.notes.append(f"{size >> 20} MiB of *.damaged segments are too large to restore while the node runs")
         return size <= _TAKEN_BACK_AT_ONCE_BYTES
 
     def note_committed(self, high_watermark: int) -> None:
@@ -416,7 +416,7 @@ class Log(Appender):
         self._forget(segment)
         if self._was_taken_back(segment):
             self._has_set_aside = True
-            segment.set_aside("It had been taken back, and the leader's log lacks it", self.notes)
+            segment.set_aside("The leader's log lacks this restored segment", self.notes)
             return
         segment.release()
         for path in segment.files():
@@ -525,7 +525,7 @@ class Log(Appender):
         for segment in gone:
             self._forget(segment)
             self._trash += [(due_ms, path) for path in segment.retire()]
-        return f"{self.name}: {count} segments removed, {reason}; it begins at offset {self.start_offset} now"
+        return f"{self.name}: {count} segments removed, {reason}; the log now starts at offset {self.start_offset}"
 
     @property
     def purge_due_ms(self) -> int | None:

@@ -62,14 +62,14 @@ def _encode_entries(producer_id: int, state: ProducerStateEntry) -> Iterator[byt
 def decode(data: bytes) -> ProducerStates:
     """Raises ValueError with the reason when the file is damaged."""
     if len(data) < _HEADER.size:
-        raise ValueError("it is shorter than its header")
+        raise ValueError("the file is shorter than its header")
     version, crc, count = _HEADER.unpack_from(data)
     if version != VERSION:
-        raise ValueError(f"its version is {version}, not {VERSION}")
+        raise ValueError(f"the file's version is {version}, not {VERSION}")
     if crc32c(memoryview(data)[_COVERED:]) != crc:
-        raise ValueError("it does not match its checksum")
+        raise ValueError("the file does not match its checksum")
     if len(data) != _HEADER.size + count * _ENTRY.size:
-        raise ValueError(f"{count} entries do not make {len(data)} bytes")
+        raise ValueError(f"{count} entries do not match the file size of {len(data)} bytes")
     states = ProducerStates()
     for entry in _ENTRY.iter_unpack(data[_HEADER.size :]):
         producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction_start = entry
@@ -124,7 +124,7 @@ class Snapshots:
             try:
                 self._disk.remove(self.path(offset))
             except DiskFault as fault:
-                self._notes.append(f"A producer snapshot stays behind: {fault.message}")
+                self._notes.append(f"A producer snapshot could not be removed: {fault.message}")
             self.offsets.remove(offset)
 
     def prune(self, segment_bases: list[int]) -> None:

@@ -130,7 +130,9 @@ class ProducerStates:
             return
         last = state.batches[-1].last_sequence if state.batches else -1
         if base_sequence != last + 1 and not (base_sequence == 0 and last == MAX_SEQUENCE):
-            message = f"Producer {producer_id} wrote sequence number {base_sequence}, {_advance(last, 1)} was due"
+            message = (
+                f"Producer {producer_id} wrote sequence number {base_sequence}, but {_advance(last, 1)} was expected"
+            )
             raise WireError(OUT_OF_ORDER_SEQUENCE_NUMBER, message)
 
     def record(
@@ -167,7 +169,10 @@ class ProducerStates:
             return
         self._check_epoch(producer_id, state, epoch)
         if coordinator_epoch < state.coordinator_epoch:
-            message = f"The marker comes from coordinator epoch {coordinator_epoch}, {state.coordinator_epoch} was seen"
+            message = (
+                f"The transaction marker has coordinator epoch {coordinator_epoch}, older than "
+                f"{state.coordinator_epoch}"
+            )
             raise WireError(TRANSACTION_COORDINATOR_FENCED, message)
 
     def record_marker(

@@ -149,7 +149,7 @@ class Recovery:
             if name.endswith(_LEFTOVERS) or (orphan and (name < oldest or f"{log}.deleted" in names)):
                 self._disk.remove(path)
             elif orphan:
-                set_aside(self._disk, path, "Its segment is missing", self._notes)
+                set_aside(self._disk, path, "The segment of this file is missing", self._notes)
             else:
                 kept.append(name)
         return kept
@@ -193,12 +193,12 @@ class Recovery:
             next_offset = scanner.next_offset if scanner else segment.base
             if scanner and scanner.damage:
                 self._cut(segment, scanner, is_last=segment is segments[-1])
-                self._set_segments_aside(segments, at + 1, "It lies behind the end of the log")
+                self._set_segments_aside(segments, at + 1, "The segment is beyond the end of the log")
             elif at + 1 < len(segments):
                 following = segments[at + 1].base
                 loss = "" if following < next_offset else self._gaps.loss(segment.base, next_offset, following)
                 if following < next_offset or loss:
-                    reason = f"It begins at offset {following} where {next_offset} is due"
+                    reason = f"The segment begins at offset {following} instead of {next_offset}"
                     self._set_segments_aside(segments, at + 1, f"{reason}, and {loss}" if loss else reason)
             if segment is segments[-1]:
                 break
@@ -213,7 +213,7 @@ class Recovery:
             put_back(self._disk, self._path, bases)
             segments += [self._segment(base) for base in bases]
             what = f"{len(bases)} segments that had been set aside in {self._path}, from offset {bases[0]} on"
-            self._notes.append(f"{what}, fit and were taken back")
+            self._notes.append(f"{what}, continue the log and were restored")
         return len(bases)
 
     def _scan(self, segment: Segment, verified_from: int) -> Scanner | None:
@@ -226,7 +226,7 @@ class Recovery:
         if segment.base >= verified_from:
             segment.begin()
         elif not segment.load_index():
-            self._notes.append(f"The index of {segment.path('.log')} was missing or broken and is built anew")
+            self._notes.append(f"The index of {segment.path('.log')} was missing or damaged and is rebuilt")
             segment.begin()
         scanner = segment.scan_from(verified_from)
         index = segment.growing

@@ -52,9 +52,9 @@ def fitting(
     last = next((segment for segment in reversed(segments) if segment.size), segments[-1])
     reason = ""
     if bases[0] < end_offset:
-        reason = f"the log has reached offset {end_offset} without them"
+        reason = f"the log has reached offset {end_offset} without these segments"
     elif any(re.fullmatch(rf"{last.base:020d}\.log\.\d+\.damaged", name) for name in names):
-        reason = f"the end of the segment before them, {last.path('.log')}, is damaged"
+        reason = f"the end of the preceding segment, {last.path('.log')}, is damaged"
     else:
         reason = gaps.loss(last.base, end_offset, bases[0])
     count, epoch = 0, _last_epoch(last)

@@ -69,7 +69,7 @@ class Scanner:
                     self.damage = "a record batch does not match its checksum"
                     break
             if header[0] < next_offset:
-                self.damage = f"a record batch begins at offset {header[0]} where {next_offset} is due"
+                self.damage = f"a record batch begins at offset {header[0]} instead of {next_offset}"
                 break
             found.append((start + at, header))
             next_offset = header[0] + header[6] + 1

@@ -137,7 +137,7 @@ class LogSegments:
             fields = records.read_header(header)
             if fields.magic == records.MAGIC and segment.base <= fields.base_offset <= offset:
                 return position
-        self._notes.append(f"{segment.path('.index')} does not fit its segment and was rebuilt from it")
+        self._notes.append(f"{segment.path('.index')} did not match its segment and was rebuilt")
         segment.rebuild_index() if segment.growing is None else segment.reindex()
         return segment.position_for(offset)
 

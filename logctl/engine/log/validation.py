@@ -45,7 +45,7 @@ def split(view: memoryview) -> list[tuple[int, BatchHeader]]:
         found.append((position, header))
         position += header.length
     if not found:
-        raise InvalidRecord(f"There is no whole record batch in the {end} bytes sent")
+        raise InvalidRecord(f"There is no complete record batch in the {end} bytes sent")
     return found
 
 
@@ -55,10 +55,10 @@ def admit_from_client(
     """Check a producer's batch, and correct its max timestamp and timestamp type in place; returns the header as it is
     then. Raises WireError when the batch is not allowed."""
     if len(headers) != 1:
-        raise InvalidRecord("A produce request carries exactly one record batch for each partition")
+        raise InvalidRecord("A produce request must have exactly one record batch for each partition")
     header = headers[0][1]
     if header.base_offset != 0:
-        raise InvalidRecord(f"A producer's batch begins at offset 0, not {header.base_offset}")
+        raise InvalidRecord(f"A producer's batch must begin at offset 0, not {header.base_offset}")
     check_size(header, config)
     _check_header_from_client(header)
     batch = view[: header.length]
@@ -66,7 +66,7 @@ def admit_from_client(
         if config.compacts:
             _check_keys(records.summarize_records(batch, header))
         if header.has_log_append_time:
-            raise WireError(errors.INVALID_TIMESTAMP, "Producers may not mark records with the broker's time")
+            raise WireError(errors.INVALID_TIMESTAMP, "Producers may not set the timestamp type LogAppendTime")
         return header
     summary = records.summarize_records(batch, header)
     if config.compacts:
@@ -93,21 +93,27 @@ def _check_header_from_client(header: BatchHeader) -> None:
     if header.is_control:
         raise InvalidRecord("Producers may not write control records")
     if header.last_offset_delta < 0 or header.count <= 0:
-        raise InvalidRecord(f"A record batch claims {header.count} records up to {header.last_offset_delta}")
+        raise InvalidRecord(
+            f"A record batch has an invalid count ({header.count}) or last offset delta ({header.last_offset_delta})"
+        )
     if header.count != header.last_offset_delta + 1:
         raise InvalidRecord(f"A batch of {header.count} records spans {header.last_offset_delta + 1} offsets")
     if header.producer_id >= 0 and header.base_sequence < 0:
-        raise InvalidRecord(f"A batch of producer {header.producer_id} has the sequence number {header.base_sequence}")
+        raise InvalidRecord(
+            f"A batch of producer {header.producer_id} has the invalid sequence number {header.base_sequence}"
+        )
     if header.compression >= len(compression.NAMES):
-        raise InvalidRecord(f"There is no compression with number {header.compression}")
+        raise InvalidRecord(f"Unknown compression type {header.compression}")
 
 
 def _check_keys(summary: RecordSummary) -> None:
     keyless = summary.keyless
     if keyless:
-        sentence = "A compacted topic takes only records with a key"
+        sentence = "A compacted topic accepts only records with a key"
         refused = [(index, sentence) for index in keyless[:_SHOWN_RECORDS]]
-        raise RecordsRefused(errors.INVALID_RECORD, f"{sentence}; {len(keyless)} of this batch have none", refused)
+        raise RecordsRefused(
+            errors.INVALID_RECORD, f"{sentence}; {len(keyless)} record(s) of this batch have no key", refused
+        )
 
 
 def _check_timestamps(batch: memoryview, summary: RecordSummary, config: LogConfig, now_ms: int) -> None:
@@ -121,7 +127,7 @@ def _check_timestamps(batch: memoryview, summary: RecordSummary, config: LogConf
         if record.timestamp != records.NO_TIMESTAMP and not earliest <= record.timestamp <= latest
     ]
     if refused:
-        message = f"{len(refused)} records are further from the broker's clock than the topic allows"
+        message = f"{len(refused)} records have timestamps further from the broker's clock than the topic allows"
         raise RecordsRefused(errors.INVALID_TIMESTAMP, message, refused[:_SHOWN_RECORDS])
 
 
@@ -132,6 +138,6 @@ def check_sequence_of(headers: list[tuple[int, BatchHeader]], next_offset: int) 
     """
     for _, header in headers:
         if header.base_offset < next_offset or header.last_offset_delta < 0:
-            message = f"A batch copied from the leader begins at {header.base_offset} where {next_offset} is due"
+            message = f"A batch copied from the leader begins at offset {header.base_offset} instead of {next_offset}"
             raise CorruptBatch(message)
         next_offset = header.last_offset + 1

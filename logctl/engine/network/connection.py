@@ -495,7 +495,7 @@ class Connection:
             self.server.metrics.bytes_out += self.transmit(self.sock, parts)
             self.active_ms = self.server.now_ms
         except (sender.RangeUnreadable, DiskFault) as problem:
-            self.cut(f"was being answered when a log file could not be read: {problem}")
+            self.cut(f"was fetching from a log file that could not be read: {problem}")
         except OSError:
             self.close()
 
@@ -518,7 +518,7 @@ class Connection:
             limit = self.server.limits.request_max_bytes
             self.cut(f"announced a request of {size} bytes; socket.request.max.bytes allows {limit}")
         else:
-            self.cut(f"announced a request of {size} bytes, which is none")
+            self.cut(f"announced a request of {size} bytes, which is not a valid size")
 
     def cut(self, why: str) -> None:
         """Close because of what the peer did, and say so."""

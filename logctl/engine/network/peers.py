@@ -103,7 +103,7 @@ class Peers:
 
     def _open(self, node_id: int, lane: str, old: _Line | None) -> _Line | None:
         if old is not None:
-            old.fail("has moved")
+            old.fail("has changed its address")
         endpoint = self._find(node_id, lane)
         if endpoint is None:
             self._lines.pop((node_id, lane), None)
@@ -309,7 +309,7 @@ class _Line:
             self._break_off(problem)
             return False
         if not count:
-            self.fail("hung up")
+            self.fail("closed the connection")
             return False
         responses: list[tuple[Done, Any]] = []
         try:

@@ -23,11 +23,13 @@ def free_port(wanted: int) -> int:
             except OSError:
                 continue
             return int(probe.getsockname()[1])
-    raise OperationFailed("there is no free port on 127.0.0.1", "stop something that listens")
+    raise OperationFailed("there is no free port on 127.0.0.1", "stop a program that listens on a local port")
 
 
 def refuse_taken(
-    port: int, hint: str = "stop what uses the port, or choose another one with --port", host: str = "127.0.0.1"
+    port: int,
+    hint: str = "stop the program that uses the port, or choose another one with --port",
+    host: str = "127.0.0.1",
 ) -> None:
     """Raises UsageError when something else listens at that port; 0 is always free."""
     with socket.socket() as probe:

@@ -320,7 +320,7 @@ class Server:
         try:
             self.end_tick()
         except Exception:
-            self.report_exception("A tick failed")
+            self.report_exception("An iteration of the event loop failed")
 
     def received_large(self, count: int) -> None:
         """So many bytes of large frames came in: what is staged is written while the processor's cache still holds it.
@@ -432,7 +432,7 @@ class Server:
         try:
             self.broker.tick(self.now_ms)
         except Exception:
-            self.report_exception("Housekeeping failed")
+            self.report_exception("A periodic task failed")
 
     # Flushing.
 
@@ -577,7 +577,7 @@ class Server:
             if connection.greeted:
                 del self.patience[connection]
             elif now_ms - since_ms > limits.first_byte_ms:
-                connection.cut(f"said nothing for {limits.first_byte_ms // 1000} seconds")
+                connection.cut(f"sent nothing for {limits.first_byte_ms // 1000} seconds")
         elif now_ms - since_ms > limits.partial_frame_ms + connection.filled * 1000 // 65536:
             connection.cut(f"did not complete a request: {connection.filled} bytes in {(now_ms - since_ms) // 1000} s")
 

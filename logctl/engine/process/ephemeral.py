@@ -61,7 +61,8 @@ class Scratch:
             return cls(path, _write_mark(path))
         except OSError as error:
             raise OperationFailed(
-                f"cannot make a folder in {tempfile.gettempdir()}: {error.strerror}", "name another one with TMPDIR"
+                f"cannot create a folder in {tempfile.gettempdir()}: {error.strerror}",
+                "set TMPDIR to a writable folder",
             ) from error
 
     @classmethod

@@ -122,12 +122,14 @@ class Detached:
         readable, _, _ = select.select([self._pipe], [], [], wait_s)
         if not readable:
             folder = data_flag(self._diary.parent)
-            hint = f"it goes on trying; look at {self._diary}, or stop it with `logctl down{folder}`"
+            hint = f"the node is still starting; see its log {self._diary}, or stop it with `logctl down{folder}`"
             raise DeadlineExceeded("the node has not started in time", hint)
         chunk = os.read(self._pipe, 65536)
         if not chunk:
             code = self._process.wait()
-            raise OperationFailed(f"the node ended while it started ({_ending(code)})", f"its log is {self._diary}")
+            raise OperationFailed(
+                f"the node ended while it was starting ({_ending(code)})", f"see the node's log: {self._diary}"
+            )
         *lines, self._unread = (self._unread + chunk).split(b"\n")
         return lines
 

@@ -43,4 +43,7 @@ class LogRateLimit:
             if now_ms - window.begun_ms >= WINDOW_MS:
                 del self._windows[kind]
                 if window.counted:
-                    self._say(kind, f"The same {window.counted} times more within {WINDOW_MS // 1000} seconds")
+                    self._say(
+                        kind,
+                        f"{window.counted} more entries of this kind were left out within {WINDOW_MS // 1000} seconds",
+                    )

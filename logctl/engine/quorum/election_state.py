@@ -49,19 +49,19 @@ def decode_state(data: bytes) -> ElectionState:
     try:
         fields = json.loads(data)
     except ValueError:
-        raise DamagedState("it is not JSON") from None
+        raise DamagedState("the file is not JSON") from None
     if not isinstance(fields, dict) or fields.get("data_version") not in (0, 1):
-        raise DamagedState("its data_version is neither 0 nor 1")
+        raise DamagedState("data_version is neither 0 nor 1")
     epoch, leader_id = _number(fields, "leaderEpoch"), _number(fields, "leaderId")
     if epoch < 0:
-        raise DamagedState("its leaderEpoch is negative")
+        raise DamagedState("leaderEpoch is negative")
     return ElectionState(epoch, leader_id, _number(fields, "votedId"), _directory(fields))
 
 
 def _number(fields: dict[str, Any], name: str) -> int:
     value = fields.get(name)
     if type(value) is not int or not -1 <= value < 2**31:
-        raise DamagedState(f"its {name} is not a number of 32 bits")
+        raise DamagedState(f"{name} is not a 32-bit integer")
     return value
 
 
@@ -69,4 +69,4 @@ def _directory(fields: dict[str, Any]) -> bytes:
     try:
         return uuid_from_text(str(fields["votedDirectoryId"])) if "votedDirectoryId" in fields else ZERO_UUID
     except ValueError:
-        raise DamagedState("its votedDirectoryId is not an identifier") from None
+        raise DamagedState("votedDirectoryId is not a valid directory id") from None

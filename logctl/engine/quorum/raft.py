@@ -367,7 +367,7 @@ class RaftNode:
     def _begin_pre_vote(self, now_ms: int) -> None:
         """There is no leader: ask for pre-votes before beginning an election."""
         role = ProspectiveState(self._election_deadline(now_ms), self._voted_id, self.leader_id, granted={self.node_id})
-        self._become(role, f"asks whether it would be elected after epoch {self.epoch}")
+        self._become(role, f"starts a pre-vote after epoch {self.epoch}")
         for voter in self._others():
             self._send(voter, self._vote(pre_vote=True))
         self._evaluate(role, now_ms)

@@ -28,11 +28,18 @@ def main(arguments: list[str] | None = None) -> int:
     """The exit code: 0 when every invariant held, else 1."""
     parser = argparse.ArgumentParser(prog="python -m logctl.engine.simulation", description=__doc__)
     parser.add_argument("--seed", type=int, required=True)
-    parser.add_argument("--events", type=int, default=EVENTS, help=f"how many things happen to the node ({EVENTS})")
-    parser.add_argument("--nodes", type=int, default=1, help="how many nodes (1)")
-    parser.add_argument("--minutes", type=float, default=MINUTES, help=f"of several nodes: virtual time ({MINUTES})")
-    parser.add_argument("--storage", action="store_true", help="compaction, retention and moves, for --minutes")
-    parser.add_argument("--last", type=int, default=0, help="print only so many lines of the end")
+    parser.add_argument(
+        "--events", type=int, default=EVENTS, help=f"number of random events in a single-node run (default: {EVENTS})"
+    )
+    parser.add_argument("--nodes", type=int, default=1, help="number of nodes to simulate (default: 1)")
+    parser.add_argument(
+        "--minutes",
+        type=float,
+        default=MINUTES,
+        help=f"simulated minutes, for several nodes or --storage (default: {MINUTES})",
+    )
+    parser.add_argument("--storage", action="store_true", help="simulate compaction, retention and replica moves")
+    parser.add_argument("--last", type=int, default=0, help="print only this many lines from the end of the trace")
     given = parser.parse_args(arguments)
     world = new_world(given.seed, given.nodes, storage=given.storage)
     begun_s = time.process_time()

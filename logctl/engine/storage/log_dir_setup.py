@@ -32,7 +32,7 @@ class LogDirSetup:
     def __init__(self, settings: Settings, disk: Disk, say: Callable[[str, str], None]) -> None:
         """Raises UsageError when the settings have no node.id or no directories."""
         if not {"node.id", "broker.id"} & set(settings.given):
-            raise UsageError("node.id is not set", "every node of a cluster has a number of its own: node.id=1")
+            raise UsageError("node.id is not set", "give each node of the cluster a unique id, for example node.id=1")
         if not settings.log_dirs:
             raise UsageError("log.dirs is not set", "name the directory for data: log.dirs=/var/lib/logctl")
         wanted = [settings.metadata_dir, *settings.log_dirs]
@@ -61,7 +61,7 @@ class LogDirSetup:
             holder = local_nodes.lock_holder(Path(path))
             raise Declined(
                 f"another node uses {path}" + (f": process {holder}" if holder else ""),
-                "stop it first, or give this node a directory of its own",
+                "stop the other node first, or give this node a directory of its own",
             )
         self._locks.append(lock)
 
@@ -104,7 +104,7 @@ class LogDirSetup:
         )
         owner = f"node {self._node_id} of cluster {cluster_id}"
         return [
-            f"{path} is prepared for {owner}" if identity is None else f"{path} was prepared for {owner} before"
+            f"{path} is formatted for {owner}" if identity is None else f"{path} was already formatted for {owner}"
             for path, identity in zip(self.paths, before, strict=True)
         ]
 
@@ -113,7 +113,8 @@ class LogDirSetup:
             return None
         if self._settings.voters:
             raise UsageError(
-                "the voters are fixed by controller.quorum.voters", "leave that setting out, or name no controllers"
+                "the voters are fixed by controller.quorum.voters",
+                "remove controller.quorum.voters, or format without naming initial controllers",
             )
         at = [
             VoterEndpoint(one.name, one.host or gethostname(), one.port)
@@ -121,15 +122,16 @@ class LogDirSetup:
         ]
         if not at:
             raise UsageError(
-                "a voter needs a listener on which the others reach it",
-                "controller.listener.names=CONTROLLER, and an address CONTROLLER://HOST:PORT in listeners",
+                "a voter needs a controller listener that other nodes can reach",
+                "set controller.listener.names=CONTROLLER, and add CONTROLLER://HOST:PORT to listeners",
             )
         if controllers == STANDALONE:
             return VoterSet((VoterNode(self._node_id, fresh_id(new_uuid), tuple(at)),))
         voters = parse_controllers(controllers, at[0].name)
         if self._node_id not in voters:
             raise UsageError(
-                f"node {self._node_id} is not among the first controllers", "format it without naming controllers"
+                f"node {self._node_id} is not among the initial controllers",
+                "format this node without naming initial controllers",
             )
         return voters
 

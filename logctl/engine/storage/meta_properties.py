@@ -53,7 +53,7 @@ def read_identity(disk: Disk, path: str) -> Identity | None:
     except ValueError as problem:
         raise UsageError(
             f"{file} does not identify the directory: {problem}",
-            f"Nothing was changed. Restore the file from a backup, or write it anew: version=1, cluster.id=..., "
+            "Nothing was changed. Restore the file from a backup, or write it again: version=1, cluster.id=..., "
             f"node.id=..., directory.id=... ({META_PROPERTIES} of a node's other directories has the first three)",
         ) from None
 
@@ -63,11 +63,11 @@ def _identity(properties: Mapping[str, str]) -> Identity:
     if missing:
         raise ValueError(f"{', '.join(missing)} is missing")
     if properties["version"] != "1":
-        raise ValueError(f"its version is {properties['version']}, this version reads 1")
+        raise ValueError(f"the file's version is {properties['version']}, but logctl reads only version 1")
     if not re.fullmatch(r"\d{1,9}", properties["node.id"], re.ASCII):
-        raise ValueError(f"its node.id is {properties['node.id']!r}")
+        raise ValueError(f"node.id {properties['node.id']!r} is invalid")
     if not properties["cluster.id"]:
-        raise ValueError("its cluster.id is empty")
+        raise ValueError("cluster.id is empty")
     return Identity(properties["cluster.id"], int(properties["node.id"]), uuid_from_text(properties["directory.id"]))
 
 
@@ -160,12 +160,14 @@ def parse_controllers(text: str, listener: str) -> VoterSet:
     for item in (part.strip() for part in text.split(",") if part.strip()):
         match = re.fullmatch(r"(\d{1,9})@(.+):(\d{1,5}):([A-Za-z0-9_-]{22})", item, re.ASCII)
         if match is None:
-            raise UsageError(f"{item!r} is not ID@HOST:PORT:DIRECTORY", "DIRECTORY is the directory.id, 22 letters")
+            raise UsageError(
+                f"{item!r} is not ID@HOST:PORT:DIRECTORY", "for DIRECTORY, give the 22-character directory.id"
+            )
         node_id, host, port, directory = match.groups()
         address = VoterEndpoint(listener, host.strip("[]"), int(port))
         voters.append(VoterNode(int(node_id), uuid_from_text(directory), (address,)))
     if len({voter.node_id for voter in voters}) < len(voters):
-        raise UsageError("a node is named twice among the first controllers", "each one once")
+        raise UsageError("a node is named twice among the initial controllers", "list each controller once")
     return VoterSet(voters)
 
 
@@ -193,7 +195,7 @@ def _refuse_strange_files(disk: Disk, path: str) -> None:
         raise UsageError(
             f"{path} has no {META_PROPERTIES} but is not empty: it holds {strange[0]}"
             + (f" and {len(strange) - 1} more" if len(strange) > 1 else ""),
-            "Give an empty directory. If this one belongs to a node, restore its meta.properties",
+            "Give an empty directory. If the directory belongs to a node, restore its meta.properties",
         )
 
 
@@ -206,7 +208,7 @@ def check_identity(path: str, identity: Identity, cluster_id: str | None, node_i
     if cluster_id is not None and identity.cluster_id != cluster_id:
         raise UsageError(
             f"{path} belongs to cluster {identity.cluster_id}, not to {cluster_id}",
-            "Nothing was changed. Give the directory of this cluster, or the id of that one",
+            "Nothing was changed. Give a directory of this cluster, or use the directory's cluster id",
         )
     if node_id is not None and identity.node_id != node_id:
         raise UsageError(
@@ -224,8 +226,8 @@ def open_directories(
         identity = read_identity(disk, path)
         if identity is None:
             raise UsageError(
-                f"{path} has no {META_PROPERTIES}: it has not been prepared for a node",
-                "prepare it with `logctl node format --config FILE`",
+                f"{path} has no {META_PROPERTIES}: the directory has not been formatted",
+                "format the directory with `logctl node format --config FILE`",
             )
         first = found[0] if found else identity
         check_identity(path, identity, cluster_id or first.cluster_id, first.node_id if node_id is None else node_id)

@@ -51,7 +51,7 @@ class Login(NamedTuple):
     def refusal_hint(self) -> str:
         if self.is_token:
             return "the delegation token may have expired: see `logctl token list`"
-        return "check the name and the password; the broker does not say which of them is wrong"
+        return "check the user name and the password; the broker does not report which is wrong"
 
     def dialogue(self, host: str) -> Dialogue:
         if self.mechanism == "PLAIN":
@@ -78,10 +78,13 @@ def check_mechanism(mechanism: str | None) -> str:
     """The mechanism as the protocol writes it. Raises UsageError for one that is not supported."""
     if not mechanism:
         raise UsageError(
-            "security.protocol asks for SASL, and sasl.mechanism is not set",
-            f"set it to one of {', '.join(SPOKEN)}; Apache's own clients would take Kerberos (GSSAPI) now",
+            "security.protocol requires SASL, but sasl.mechanism is not set",
+            f"set sasl.mechanism to one of {', '.join(SPOKEN)}; Apache Kafka's clients default to Kerberos (GSSAPI)",
         )
     named = mechanism.upper()
     if named not in SPOKEN:
-        raise UsageError(f"sasl.mechanism: logctl does not speak {mechanism}", f"it speaks {', '.join(SPOKEN)}")
+        raise UsageError(
+            f"sasl.mechanism: logctl does not support {mechanism}",
+            f"use one of these SASL mechanisms: {', '.join(SPOKEN)}",
+        )
     return named

@@ -62,15 +62,15 @@ class SaslExchange:
             raise _named(
                 AccessDenied(
                     f"{self._peer}: the listener does not offer {mechanism}; it offers {offered}",
-                    "set sasl.mechanism to one of these",
+                    "set sasl.mechanism to a mechanism that the listener offers",
                 ),
                 code,
             )
         if code == errors.ILLEGAL_SASL_STATE:
             raise _named(
                 UsageError(
-                    f"{self._peer}: the listener takes no login",
-                    "set security.protocol to PLAINTEXT, or to SSL if it speaks TLS",
+                    f"{self._peer}: the listener does not use SASL",
+                    "set security.protocol to PLAINTEXT, or to SSL if the listener uses TLS",
                 ),
                 code,
             )

@@ -25,7 +25,7 @@ _LAST: Final = re.compile(_BETWEEN, re.DOTALL)
 _ESCAPE: Final = re.compile(r"\\([0-3]?[0-7]{1,2}|.)", re.DOTALL)
 _FLAGS: Final = ("required", "requisite", "sufficient", "optional")
 _ESCAPES: Final = {"n": "\n", "t": "\t", "r": "\r", "b": "\b", "f": "\f", "a": "\a", "v": "\v"}
-_FORM: Final = 'it has the form: MODULE required username="..." password="...";'
+_FORM: Final = 'write the JAAS entry as: MODULE required username="..." password="...";'
 
 
 class Jaas(NamedTuple):
@@ -53,7 +53,7 @@ def parse_file(text: str, source: str, section: str) -> list[Jaas]:
             start = at + 1
         elif tokens[at] == ("}", False) and at == start:
             return modules
-    raise UsageError(f"{section} in {source} is not closed", "a section ends with };")
+    raise UsageError(f"{section} in {source} is not closed", "end each JAAS section with };")
 
 
 def _module(tokens: list[tuple[str, bool]], source: str) -> Jaas:
@@ -61,7 +61,7 @@ def _module(tokens: list[tuple[str, bool]], source: str) -> Jaas:
         raise UsageError(f"{source} cannot be read", _FORM)
     rest = tokens[2:-1]
     if len(rest) % 3 or any(rest[at + 1] != ("=", False) for at in range(0, len(rest), 3)):
-        raise UsageError(f"{source}: its options are not all of the form name=value", _FORM)
+        raise UsageError(f"{source}: every JAAS option must have the form name=value", _FORM)
     options = {rest[at][0]: rest[at + 2][0] for at in range(0, len(rest), 3)}
     return Jaas(tokens[0][0].rpartition(".")[2], options)
 

@@ -59,7 +59,7 @@ class ProviderKeys:
             document = json.loads(read_text(location)) if isinstance(location, str) else location.request({})
             self._keys, self.failure = _signing_keys(document), ""
         except (UsageError, ValueError) as error:
-            self.failure = f"the keys at {self._url} cannot be read: {error}"
+            self.failure = f"the signing keys at {self._url} cannot be read: {error}"
         finally:
             self._read_s = time.monotonic()
 
@@ -67,7 +67,7 @@ class ProviderKeys:
 def _signing_keys(document: Any) -> list[jwk.Key]:
     """Keys of other types and uses are left out (RFC 7517, section 5)."""
     if not isinstance(document, dict) or not isinstance(document.get("keys"), list):
-        raise ValueError("it is no JSON Web Key Set")
+        raise ValueError("the document is not a JSON Web Key Set")
     keys = []
     for entry in document["keys"]:
         with suppress(JoseError, LookupError, TypeError, ValueError):

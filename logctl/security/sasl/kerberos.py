@@ -145,7 +145,7 @@ def _name(principal: str) -> gssapi.Name | None:
 def _readable(keytab: str) -> str:
     path = os.path.expanduser(keytab)
     if not os.access(path, os.R_OK):
-        raise UsageError(f"the keytab {keytab} does not exist, or may not be read")
+        raise UsageError(f"the keytab {keytab} does not exist or is not readable")
     return path
 
 

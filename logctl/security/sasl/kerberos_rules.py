@@ -47,7 +47,9 @@ class KerberosRules:
 def _parsed(text: str) -> re.Match[str]:
     rule = _RULE.fullmatch(text)
     if rule is None or any(int(number) > int(rule["count"]) for number in _COMPONENT.findall(rule["format"])):
-        raise UsageError(f"{_SETTING}: {text!r} is no rule", "a rule is DEFAULT or RULE:[N:FORMAT](PATTERN)s/OLD/NEW/")
+        raise UsageError(
+            f"{_SETTING}: {text!r} is not a valid rule", "a rule is DEFAULT or RULE:[N:FORMAT](PATTERN)s/OLD/NEW/"
+        )
     for pattern in filter(None, rule.group("pattern", "old")):
         compiled(pattern, _SETTING)
     return rule

@@ -76,10 +76,10 @@ class LoginSession:
     def choose(self, mechanism: str) -> bool:
         """Begin a login. False when the listener does not offer the mechanism."""
         if mechanism not in self.rules.mechanisms:
-            self.failure = "the listener does not offer its mechanism"
+            self.failure = "the listener does not offer the requested SASL mechanism"
             return False
         if self.user is not None and mechanism != self._mechanism:
-            self.failure = "a session is renewed with the mechanism that has begun it"
+            self.failure = "re-authentication must use the mechanism of the first login"
             return False
         self._mechanism = mechanism
         self._exchange = self.rules.mechanisms[mechanism]()
@@ -106,7 +106,7 @@ class LoginSession:
 
     def _begin_session(self, result: Authenticated, now_ms: int) -> None:
         if self.user not in (None, result.user):
-            raise self._refused("a session is renewed by the user who has begun it")
+            raise self._refused("re-authentication must be by the user of the first login")
         if result.expires_ms is not None and result.expires_ms <= now_ms:
             raise self._refused("the token has expired")
         self.user, self.by_token, self._exchange = result.user, result.by_token, None

@@ -39,7 +39,7 @@ class OAuthLogin:
     """`extensions` are sent with the token (KIP-342), such as the logicalCluster of Confluent Cloud."""
 
     mechanism = "OAUTHBEARER"
-    refusal_hint = "compare issuer, audience and expiry of the token with what the broker expects"
+    refusal_hint = "compare the token's issuer, audience and expiry with the broker's sasl.oauthbearer settings"
 
     def __init__(self, source: TokenSource, extensions: Mapping[str, str]) -> None:
         self.user = "the bearer of the token"
@@ -60,7 +60,7 @@ class OAuthLogin:
         token = self._source().strip()
         if not _TOKEN.fullmatch(token):
             raise AccessDenied(
-                "the source of the OAuth token gave no token", "it must give the token, and nothing else"
+                "the OAuth token source returned no token", "make the token source return the token and nothing else"
             )
         claims, now_s = _unverified_claims(token), time.time()
         expires_s = claims.get("exp")
@@ -97,9 +97,11 @@ def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, ca_file:
         try:
             return str(endpoint.request(headers, body=form).get("access_token") or "")
         except HttpRefusal as status:
-            raise AccessDenied(f"{url} refuses client {client_id!r}: {status}", "check id, secret and scope") from None
+            raise AccessDenied(
+                f"{url} refuses client {client_id!r}: {status}", "check the OAuth client id, client secret and scope"
+            ) from None
         except ValueError as error:
-            raise Unreachable(f"{url} does not deliver a token: {error}", f"check {ENDPOINT}") from None
+            raise Unreachable(f"{url} did not return a token: {error}", f"check {ENDPOINT}") from None
 
     return fetch
 

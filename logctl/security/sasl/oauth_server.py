@@ -21,7 +21,7 @@ _SIGNATURES: Final = jws.JWSRegistry(
 )
 _SIGNATURES.max_header_length = 64 << 10  # the default of 512 has no room for a certificate chain (x5c)
 _SIGNATURES.max_signature_length = 4 << 10  # RSA with 16,384 bits
-_WRONG_CLAIM: Final = {"iss": "is of another issuer", "aud": "is for another audience", "nbf": "is not valid yet"}
+_WRONG_CLAIM: Final = {"iss": "is from another issuer", "aud": "is for another audience", "nbf": "is not valid yet"}
 _LATEST_S: Final = 1 << 40
 
 
@@ -39,11 +39,11 @@ class JwtValidator(NamedTuple):
         try:
             claims = dict(jwt.decode(token, self._key_of, registry=_SIGNATURES).claims)
         except (JoseError, AttributeError, LookupError, RecursionError, TypeError, ValueError):
-            raise LoginFailed("the token is no JWT with a valid signature") from None
+            raise LoginFailed("the token is not a JWT with a valid signature") from None
         self._check_claims(claims, now_ms)
         user = claims.get(self.subject_claim)
         if not isinstance(user, str) or not user.strip() or not user.isprintable():
-            raise LoginFailed(f"the token has no name in the claim {self.subject_claim}")
+            raise LoginFailed(f"the token has no user name in the claim {self.subject_claim}")
         return Authenticated(user, _time_ms(claims, "exp") + self.clock_skew_s * 1000)
 
     def _check_claims(self, claims: dict[str, Any], now_ms: int) -> None:
@@ -68,7 +68,7 @@ class JwtValidator(NamedTuple):
 def _time_ms(claims: dict[str, Any], name: str) -> int:
     seconds = claims.get(name)
     if not isinstance(seconds, int | float) or not 0 <= seconds < _LATEST_S:
-        raise LoginFailed(f"the token has no time in the claim {name}")
+        raise LoginFailed(f"the token has no timestamp in the claim {name}")
     return int(seconds * 1000)
 
 
@@ -82,13 +82,13 @@ class OAuthServer:
     def respond(self, token: bytes, now_ms: int) -> bytes:
         message = _MESSAGE.fullmatch(token.decode())
         if message is None:
-            raise ValueError("not an initial client response")
+            raise ValueError("malformed initial OAUTHBEARER message")
         pairs = dict(pair.split("=", 1) for pair in message["pairs"].split("\1")[:-1])
         scheme, bearer = pairs.get("auth", "").split()
         if scheme.lower() != "bearer":
             raise ValueError("not a bearer token")
         result = self._validator.validate(bearer, now_ms)
         if message["acting_as"] not in (None, "", result.user):
-            raise ValueError("acting as another user")
+            raise ValueError("the authorization id names another user")
         self.result = result
         return b""

@@ -75,14 +75,15 @@ class ScramDialogue:
     def _prove(self, server_first: str, fields: dict[str, str]) -> bytes:
         nonce, salt, iterations = fields.get("r", ""), _base64(fields.get("s", "")), _number(fields.get("i", ""))
         if not nonce.startswith(self._nonce) or nonce == self._nonce or not salt:
-            raise _not_scram("its first answer does not go on from what was sent")
+            raise _not_scram("the server's nonce does not extend the client's nonce")
         if 0 < iterations < FEWEST_ITERATIONS:
             raise AccessDenied(
                 f"the server asks for {iterations} SCRAM iterations, and fewer than {FEWEST_ITERATIONS} are not safe",
-                "is it the right server? then set the user's password anew, with 4096 iterations or more",
+                "check the server's address; if it is correct, set the user's password again with 4096 iterations or "
+                "more",
             )
         if not 0 < iterations <= MOST_ITERATIONS:
-            raise _not_scram(f"it asks for {fields.get('i')} iterations")
+            raise _not_scram(f"the server asks for {fields.get('i')} iterations")
         salted = _salted(self._hash, self._password, salt, iterations)
         client_key = self._hmac(salted, b"Client Key")
         without_proof = f"c={base64.b64encode(_GS2.encode()).decode()},r={nonce}"
@@ -96,8 +97,9 @@ class ScramDialogue:
         assert self._expected_signature is not None
         if not hmac.compare_digest(_base64(fields.get("v", "")), self._expected_signature):
             raise AccessDenied(
-                "the server let us in without knowing the password itself: its signature is wrong",
-                "the connection may be intercepted: do not trust its answers",
+                "the server accepted the login but did not prove that it knows the password: its SCRAM signature is "
+                "wrong",
+                "the connection may be intercepted: do not trust this server's responses",
             )
 
     def _hmac(self, key: bytes, message: bytes) -> bytes:
@@ -114,14 +116,14 @@ def _fields(token: bytes) -> dict[str, str]:
     try:
         return {part[0]: part[2:] for part in token.decode().split(",") if part[1:2] == "="}
     except UnicodeDecodeError:
-        raise _not_scram("its answer is not text") from None
+        raise _not_scram("the response is not text") from None
 
 
 def _base64(text: str) -> bytes:
     try:
         return base64.b64decode(text, validate=True)
     except (binascii.Error, ValueError):
-        raise _not_scram("its answer is not in base 64") from None
+        raise _not_scram("the response is not valid base64") from None
 
 
 def _number(text: str) -> int:

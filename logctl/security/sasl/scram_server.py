@@ -57,10 +57,10 @@ class ScramServer:
     def _offer(self, text: str) -> bytes:
         found = _FIRST.fullmatch(text)
         if found is None:
-            raise ValueError("not a first message")
+            raise ValueError("malformed first SCRAM message")
         user = _name(found["user"])
         if found["acting_as"] and _name(found["acting_as"]) != user:
-            raise ValueError("acting as another user")
+            raise ValueError("the authorization id names another user")
         self._header = found["header"]
         self._credential = self._find(user, TOKEN_EXTENSION in found["extensions"].split(",")) or self._invented(user)
         self._client_nonce, self._nonce = found["nonce"], found["nonce"] + self._nonce
@@ -73,15 +73,15 @@ class ScramServer:
         found = _FINAL.fullmatch(text)
         # librdkafka before 2.6.1 repeats its own nonce in front. Both are there, so the message is no older one.
         if found is None or found["nonce"] not in (self._nonce, self._client_nonce + self._nonce):
-            raise ValueError("not the final message of this exchange")
+            raise ValueError("the final SCRAM message does not belong to this exchange")
         if base64.b64decode(found["header"], validate=True) != self._header.encode():
-            raise ValueError("another header than in the first message")
+            raise ValueError("the GS2 header differs from the first SCRAM message")
         message = f"{self._transcript},{found['without_proof']}".encode()
         signature = hmac.digest(credential.stored_key, message, self._hash)
         proof = base64.b64decode(found["proof"], validate=True)
         client_key = bytes(a ^ b for a, b in zip(proof, signature, strict=True))
         if not hmac.compare_digest(hashlib.new(self._hash, client_key).digest(), credential.stored_key):
-            raise ValueError("the proof is wrong")
+            raise ValueError("the SCRAM client proof is wrong")
         self.result = credential.result
         return b"v=" + base64.b64encode(hmac.digest(credential.server_key, message, self._hash))
 
@@ -95,5 +95,5 @@ class ScramServer:
 def _name(text: str) -> str:
     """A name with commas and equals signs in their place."""
     if re.search("=(?!2C|3D)", text):
-        raise ValueError("an equals sign that is not escaped")
+        raise ValueError("the user name has an unescaped equals sign")
     return text.replace("=2C", ",").replace("=3D", "=")

@@ -70,7 +70,9 @@ def read_metadata_record(value: Buffer) -> tuple[Message | UnknownRecord, int]:
         return UnknownRecord(api_key, version, bytes(value[position:])), version
     message, end = reader(value, position)
     if end != len(value):
-        raise MalformedMessage(f"{len(value) - end} bytes behind the {type(message).__name__} of a metadata record")
+        raise MalformedMessage(
+            f"{len(value) - end} extra bytes follow the {type(message).__name__} of a metadata record"
+        )
     return message, version
 
 

@@ -67,7 +67,7 @@ def _check_listeners(broker: Broker, body: AlterRequest, part: Any) -> None:
 
 
 def _of_another_broker(broker: Broker, name: str) -> WireError:
-    return WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; broker {name} changes its own settings")
+    return WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; send the change to broker {name}")
 
 
 def refused(request: Request[AlterRequest], error: WireError) -> AlterResponse:
@@ -86,5 +86,5 @@ def _refusal(broker: Broker, request: Request[Any], resource_type: int, name: st
     if resource_type == ResourceType.BROKER and elsewhere:
         return _of_another_broker(broker, name)
     if resource_type == ResourceType.BROKER_LOGGER:
-        return WireError(errors.INVALID_REQUEST, "The log of this node is its one logger, and has one level")
+        return WireError(errors.INVALID_REQUEST, "The log level of this node cannot be changed")
     return None

@@ -90,12 +90,12 @@ def _about(kind: int, name: str, settings: Mapping[str, BrokerSettingDescription
 
 def _change(name: str, value: str | None, about: About) -> str:
     if value is None:
-        return f"{name} back to its default"
+        return f"{name} reset to its default"
     return f"{name}=(not shown)" if about.secret else f"{name}={value}"
 
 
 def _objections(resource: Resource, name: str, value: str, about: About) -> Iterator[str]:
     if not about.known:
-        yield f"{name} is no setting that this node knows; it is kept, and has no effect"
+        yield f"{name} is an unknown setting; it is stored, but has no effect"
     elif not about.acted_on:
-        yield f"{name} is kept, but this node does not act on it"
+        yield f"{name} is stored, but this node does not act on it"

@@ -113,8 +113,8 @@ def of_metrics(broker: Broker, name: str) -> Iterator[Shown]:
 def of_logger(broker: Broker, name: str) -> Iterator[Shown]:
     """The one logger of this node. Raises WireError INVALID_REQUEST for another node's."""
     if name != str(broker.node_id):
-        raise WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; ask broker {name} itself")
-    meaning = "The log of this node, which has one level."
+        raise WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; send the request to broker {name}")
+    meaning = "The only logger of this node; its level is fixed."
     return iter([Shown("root", [Layer("root", "INFO", ConfigSource.LOGGER)], True, False, _STRING, meaning)])
 
 
@@ -129,7 +129,7 @@ def of_all_brokers(broker: Broker) -> Iterator[Shown]:
 def of_broker(broker: Broker, name: str) -> Iterator[Shown]:
     """Raises WireError INVALID_REQUEST for another broker."""
     if name != str(broker.node_id):
-        raise WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; ask broker {name} itself")
+        raise WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; send the request to broker {name}")
     return _of_this_broker(_described(broker), _dynamic(broker.metadata.image, broker.node_id))
 
 

@@ -239,7 +239,9 @@ def _since(member: ConsumerGroupMember, epoch: int, code: int) -> PartitionCheck
     def check(topic: OffsetCommitRequestTopic, partition: int) -> None:
         given = member.assigned_in(topic.topic_id, partition)
         if given is None or epoch < given:
-            raise WireError(code, f"Partition {topic.name}-{partition} was not the member's in epoch {epoch}.")
+            raise WireError(
+                code, f"Partition {topic.name}-{partition} was not assigned to the member in epoch {epoch}."
+            )
 
     return check
 
@@ -251,7 +253,7 @@ def _check_reader(group: ConsumerGroup, asked: OffsetFetchRequestGroup) -> None:
     member = group.member(asked.member_id or "")
     if member.epoch != asked.member_epoch:
         code = errors.STALE_MEMBER_EPOCH if member.classic is None else errors.ILLEGAL_GENERATION
-        raise WireError(code, f"Received epoch {asked.member_epoch}, the member is at {member.epoch}.")
+        raise WireError(code, f"Received epoch {asked.member_epoch}, but the member's epoch is {member.epoch}.")
 
 
 def expiry_of(group: Group) -> Expiry | None:

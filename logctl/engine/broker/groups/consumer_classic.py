@@ -237,5 +237,5 @@ def _subscription(request: JoinGroupRequest) -> ConsumerProtocolSubscription:
 
 def _check_generation(member: ConsumerGroupMember, generation: int) -> None:
     if member.epoch != generation:
-        message = f"The generation is {generation}, the member is at {member.epoch}."
+        message = f"Received generation {generation}, but the member's epoch is {member.epoch}."
         raise WireError(errors.ILLEGAL_GENERATION, message)

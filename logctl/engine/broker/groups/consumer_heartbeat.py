@@ -69,7 +69,7 @@ def check_request(request: ConsumerGroupHeartbeatRequest, version: int, assignor
     if request.member_epoch < STATIC_LEAVING_EPOCH:
         _refuse("MemberEpoch is invalid.")
     if sum(map(len, request.subscribed_topic_names or ())) > MOST_RECORD_BYTES:
-        raise WireError(errors.UNKNOWN_SERVER_ERROR, "The subscription is too large for a record.")
+        raise WireError(errors.UNKNOWN_SERVER_ERROR, "The subscription is too large to be stored in one record.")
     if request.server_assignor is not None and request.server_assignor not in assignors:
         known = ", ".join(assignors)
         message = f"ServerAssignor {request.server_assignor} is not supported. Supported assignors: {known}."
@@ -190,7 +190,7 @@ class Heartbeats:
         if existing is None:
             raise WireError(errors.UNKNOWN_MEMBER_ID, f"Instance id {instance_id} is unknown.")
         if existing.member_id != member_id:
-            message = f"Instance id {instance_id} is in use by another member than {member_id}."
+            message = f"Instance id {instance_id} is in use by a member other than {member_id}."
             raise WireError(errors.FENCED_INSTANCE_ID, message)
         return existing
 
@@ -367,8 +367,8 @@ def _check_epoch(member: ConsumerGroupMember, request: ConsumerGroupHeartbeatReq
     if said < known and said == member.previous_epoch and member.owns_only(_owned(request)):
         return
     message = (
-        f"The member has epoch {said}, the coordinator knows it at {known}. "
-        "The member must give up all its partitions and join again."
+        f"The member sent epoch {said}, but the coordinator expects {known}. The member must give up all its "
+        "partitions and join again."
     )
     raise WireError(errors.FENCED_MEMBER_EPOCH, message)
 

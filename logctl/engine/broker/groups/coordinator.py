@@ -175,7 +175,7 @@ class GroupCoordinator:
     def _check_writes(self, coordinator: CoordinatorPartition) -> None:
         """Before anything else is written or concluded: does the log hold what the shard says?"""
         if coordinator.has_lost_writes and not coordinator.replica.refusal:
-            self._say("groups", f"{OFFSETS_TOPIC}-{coordinator.partition} has lost a write and is loaded again")
+            self._say("groups", f"A write to {OFFSETS_TOPIC}-{coordinator.partition} was lost; reloading its groups")
             coordinator.start_over(self._now_ms, errors.COORDINATOR_NOT_AVAILABLE)
             self._loading[coordinator.partition] = None
 

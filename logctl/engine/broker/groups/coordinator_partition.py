@@ -133,7 +133,7 @@ class CoordinatorPartition:
             try:
                 self.shard.replay_record(record.key, record.value, now_ms, producer_id)
             except (MalformedMessage, ValueError) as error:
-                self._say(f"{OFFSETS_TOPIC}-{self.partition} has a record at {record.offset} that is left out: {error}")
+                self._say(f"{OFFSETS_TOPIC}-{self.partition}: skipped the record at offset {record.offset}: {error}")
 
     def _begin(self, now_ms: int) -> None:
         self.loading = False
@@ -181,7 +181,7 @@ class CoordinatorPartition:
                 self._append(encoded, result.now_ms)
             except WireError as error:
                 code = _FROM_LOG.get(error.code, error.code)
-                self._say(f"{OFFSETS_TOPIC}-{self.partition} refuses a write ({error}) and is loaded again")
+                self._say(f"A write to {OFFSETS_TOPIC}-{self.partition} failed ({error}); reloading its groups")
                 for reply, _ in result.answers:
                     reply.fail(code)
                 self.start_over(result.now_ms, code)

@@ -128,7 +128,7 @@ class _Reader:
     def until(self, mark: str, what: str) -> str:
         end = self.text.find(mark, self.place)
         if end < 0:
-            raise InvalidPattern(f"{what} has no end")
+            raise InvalidPattern(f"{what} is not closed")
         found, self.place = self.text[self.place : end], end + len(mark)
         return found
 
@@ -169,7 +169,7 @@ class _Reader:
             count += 1
             self.take("?")
             if count > 1:
-                raise InvalidPattern("repetition of a repetition")
+                raise InvalidPattern("a repetition operator follows another")
             node = Repetition(node, *limits)
 
     def limits(self) -> tuple[int, int | None] | None:
@@ -186,7 +186,7 @@ class _Reader:
         least = _bounded(first)
         most = least if not comma else _bounded(last) if last else None
         if most is not None and most < least:
-            raise InvalidPattern(f"repetition from {least} to {most}")
+            raise InvalidPattern(f"invalid repetition from {least} to {most}")
         return least, most
 
     def atom(self) -> Node | None:
@@ -228,7 +228,7 @@ class _Reader:
         if self.take("P<") or self.take("<"):
             name = self.until(">", "a group's name")
             if not name.isidentifier():
-                raise InvalidPattern(f"{name!r} is no group name")
+                raise InvalidPattern(f"{name!r} is not a valid group name")
             return True
         on = True
         while True:
@@ -291,7 +291,7 @@ class _Reader:
         try:
             return chr(int(digits, 16))
         except (ValueError, OverflowError):
-            raise InvalidPattern(f"\\x{digits} is no character") from None
+            raise InvalidPattern(f"\\x{digits} is not a valid character") from None
 
     def char_class(self) -> frozenset[str]:
         negated = self.take("^")
@@ -308,7 +308,7 @@ class _Reader:
             name = self.until(":]", "a POSIX class")
             members = _POSIX.get(name.removeprefix("^"))
             if members is None:
-                raise InvalidPattern(f"[:{name}:] is no POSIX class")
+                raise InvalidPattern(f"[:{name}:] is not a POSIX class")
             return ALPHABET - members if name.startswith("^") else members
         character = self.next()
         if character == "\\":

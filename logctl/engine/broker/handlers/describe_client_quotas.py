@@ -41,7 +41,7 @@ def handle(broker: Broker, request: Request[DescribeClientQuotasRequest], now_ms
         _check(one, wanted)
         wanted[one.entity_type] = one
     if IP in wanted and len(wanted) > 1:
-        raise WireError(errors.INVALID_REQUEST, "A filter for addresses goes with no filter for users or clients")
+        raise WireError(errors.INVALID_REQUEST, "An IP filter cannot be combined with a user or client id filter")
     quotas = broker.image.quotas
     entries = [_entry(entity, quotas[entity]) for entity in quotas if _matches(entity, wanted, request.body.strict)]
     return DescribeClientQuotasResponse(error_message=None, entries=entries)
@@ -67,12 +67,12 @@ def _entry(entity: QuotaEntity, limits: Mapping[str, float]) -> EntryData:
 def _check(one: ComponentData, seen: Mapping[str, ComponentData]) -> None:
     kind = one.entity_type
     if not kind:
-        raise WireError(errors.INVALID_REQUEST, "A filter needs a kind of entity")
+        raise WireError(errors.INVALID_REQUEST, "A quota filter needs an entity type")
     if kind in seen:
         raise WireError(errors.INVALID_REQUEST, f"The filter names {kind} more than once")
     if one.match_type not in (EXACT, THE_DEFAULT, ANYTHING):
-        raise WireError(errors.INVALID_REQUEST, f"There is no way to match number {one.match_type}")
+        raise WireError(errors.INVALID_REQUEST, f"Unknown quota match type {one.match_type}")
     if (one.match_type == EXACT) != (one.match is not None):
-        raise WireError(errors.INVALID_REQUEST, "A name is given exactly when it is to be matched")
+        raise WireError(errors.INVALID_REQUEST, "An exact match needs a name; other match types must have none")
     if kind not in (USER, CLIENT_ID, IP):
-        raise WireError(errors.UNSUPPORTED_VERSION, f"Quotas are not kept by {kind}")
+        raise WireError(errors.UNSUPPORTED_VERSION, f"Unknown quota entity type {kind}")

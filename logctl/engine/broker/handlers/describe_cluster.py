@@ -46,9 +46,9 @@ def handle(broker: Broker, request: Request[DescribeClusterRequest], now_ms: int
 
 def _wrong_endpoint(asked: int, served: int) -> DescribeClusterResponse:
     if asked == CONTROLLERS:
-        code, message = errors.MISMATCHED_ENDPOINT_TYPE, "This is a broker's endpoint; controllers were asked for"
+        code, message = errors.MISMATCHED_ENDPOINT_TYPE, "The request for controllers was sent to a broker endpoint"
     elif asked == BROKERS:
-        code, message = errors.MISMATCHED_ENDPOINT_TYPE, "This is a controller's endpoint; brokers were asked for"
+        code, message = errors.MISMATCHED_ENDPOINT_TYPE, "The request for brokers was sent to a controller endpoint"
     else:
         code, message = errors.UNSUPPORTED_ENDPOINT_TYPE, f"There is no endpoint type {asked}"
     return DescribeClusterResponse(error_code=code, error_message=message, endpoint_type=served)

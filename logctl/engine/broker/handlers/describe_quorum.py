@@ -42,7 +42,9 @@ OBSERVED_MS: Final = 300_000
 
 def handle(broker: Broker, request: Request[DescribeQuorumRequest], now_ms: int) -> DescribeQuorumResponse:
     if request.peer.at_controller and not broker.metadata.is_leader:
-        return DescribeQuorumResponse(error_code=errors.NOT_CONTROLLER, error_message="This node does not lead")
+        return DescribeQuorumResponse(
+            error_code=errors.NOT_CONTROLLER, error_message="This node is not the quorum leader"
+        )
     topics = [
         DescribeQuorumResponseTopicData(
             topic.topic_name, [_partition(broker, topic.topic_name, one, now_ms) for one in topic.partitions]
@@ -60,7 +62,7 @@ def _partition(
         return DescribeQuorumResponsePartitionData(
             partition_index=asked.partition_index,
             error_code=errors.UNKNOWN_TOPIC_OR_PARTITION,
-            error_message=f"{topic}-{asked.partition_index} is not decided by a quorum",
+            error_message=f"{topic}-{asked.partition_index} is not the metadata partition",
         )
     status = broker.metadata.describe()
     return DescribeQuorumResponsePartitionData(

@@ -26,10 +26,10 @@ VERSIONS = (0, 0)
 
 def handle(broker: Broker, request: Request[EnvelopeRequest], now_ms: int) -> Answer:
     if not broker.metadata.raft.has_committed or not broker.authorization.is_loaded:
-        raise WireError(errors.NOT_CONTROLLER, "This node does not lead, or does not know yet what is committed")
+        raise WireError(errors.NOT_CONTROLLER, "This node is not the active controller, or is not ready yet")
     inner = request_in(request)
     if inner.api_key not in FORWARDED:
-        raise WireError(errors.INVALID_REQUEST, f"API {inner.api_key} is not forwarded")
+        raise WireError(errors.INVALID_REQUEST, f"API {inner.api_key} cannot be forwarded to the controller")
 
     def answered(response: Any) -> None:
         unread = EnvelopeResponse(error_code=errors.UNSUPPORTED_VERSION)

@@ -36,7 +36,7 @@ RESOURCES: Final = {0: AclResource.GROUP, 1: AclResource.TRANSACTIONAL_ID}
 def handle(broker: Broker, request: Request[FindCoordinatorRequest], now_ms: int) -> Answer:
     topic = TOPICS.get(request.body.key_type)
     if topic is None:
-        raise WireError(errors.INVALID_REQUEST, f"There are no coordinators of type {request.body.key_type} here")
+        raise WireError(errors.INVALID_REQUEST, f"Coordinator type {request.body.key_type} is not supported")
     allowed = any(broker.shows(request, RESOURCES[request.body.key_type], key) for key in _keys(request))
     if topic in broker.metadata.image.topics or not allowed:
         return _answer(broker, request, topic)

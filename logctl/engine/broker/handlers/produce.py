@@ -78,7 +78,7 @@ def handle(broker: Broker, request: Request[ProduceRequest], now_ms: int) -> Ans
     if broker.client_quotas.produce is not None:
         broker.client_quotas.count_produced(request, now_ms)
     if body.acks not in ACKS:
-        raise WireError(errors.INVALID_REQUIRED_ACKS, f"acks is -1, 0 or 1, not {body.acks}")
+        raise WireError(errors.INVALID_REQUIRED_ACKS, f"acks must be -1, 0 or 1, not {body.acks}")
     if broker.authorization.is_enabled:
         _check_transactional(broker, request)
     outcomes = [
@@ -224,9 +224,9 @@ def _check_batch(version: int, records: memoryview | None) -> None:
         raise WireError(errors.INVALID_RECORD, "The request has no record batch for this partition")
     attributes = _attributes(records)
     if attributes & TRANSACTIONAL:
-        raise WireError(errors.INVALID_TXN_STATE, "No transaction of this producer is under way on this node")
+        raise WireError(errors.INVALID_TXN_STATE, "This producer has no open transaction on this node")
     if attributes & COMPRESSION_MASK == _ZSTD and version < _ZSTD_FROM:
-        message = f"zstd is understood from version {_ZSTD_FROM} of Produce on; this request has version {version}"
+        message = f"zstd needs Produce version {_ZSTD_FROM} or later; this request has version {version}"
         raise WireError(errors.UNSUPPORTED_COMPRESSION_TYPE, message)
 
 
@@ -255,7 +255,7 @@ def _failed(index: int, error: WireError) -> PartitionProduceResponse:
 def _unless_lost(outcome: ProduceOutcome, lost: Lost) -> PartitionProduceResponse:
     if outcome.replica is None or not lost(outcome.replica):
         return outcome.answer
-    message = "The disk under this partition failed; the batch may not have been kept"
+    message = "The partition's disk failed; the batch may not have been stored"
     return _failed(outcome.answer.index, WireError(errors.KAFKA_STORAGE_ERROR, message))
 
 

@@ -27,7 +27,7 @@ def handle(broker: Broker, request: Request[SaslAuthenticateRequest], now_ms: in
     peer = request.peer
     login = peer.login
     if login is None or not login.chosen:
-        message = "SaslAuthenticate comes after SaslHandshake, on a listener with SASL"
+        message = "SaslAuthenticate must follow SaslHandshake on a SASL listener"
         return SaslAuthenticateResponse(error_code=errors.ILLEGAL_SASL_STATE, error_message=message, auth_bytes=b"")
     try:
         token = login.respond(bytes(request.body.auth_bytes), now_ms)

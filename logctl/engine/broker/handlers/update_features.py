@@ -44,7 +44,9 @@ def handle(broker: Broker, request: Request[UpdateFeaturesRequest], now_ms: int)
 def _raise_kraft_version(broker: Broker, request: Request[UpdateFeaturesRequest]) -> Answer:
     body = request.body
     if len(body.feature_updates) > 1:
-        raise WireError(errors.INVALID_UPDATE_VERSION, f"{KRAFT_VERSION} is changed by itself, without other features")
+        raise WireError(
+            errors.INVALID_UPDATE_VERSION, f"{KRAFT_VERSION} cannot be changed together with other features"
+        )
     level = body.feature_updates[0].max_version_level
 
     def granted() -> Message:

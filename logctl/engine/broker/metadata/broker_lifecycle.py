@@ -141,7 +141,7 @@ class BrokerLifecycle:
         """This node cannot follow the metadata log any more, so it must stop, and other nodes take over."""
         fault, reason = self._metadata.log.failed, self._metadata.incomprehensible
         if fault is not None:
-            reason = f"The metadata log cannot be kept: {fault.message}. {fault.hint}".strip()
+            reason = f"The metadata log cannot be written: {fault.message}. {fault.hint}".strip()
         if self.stage is not Stage.GONE and reason:
             self.stage = Stage.GONE
             self._on_fatal(reason)
@@ -175,8 +175,8 @@ class BrokerLifecycle:
             self._is_duplicate = True
             self._say(
                 "controller",
-                f"Broker {self._registration.broker_id} is registered already and has a live session: this node "
-                "waits until that session ends. If another node runs with this node.id, stop one of them",
+                f"Broker {self._registration.broker_id} is already registered and has a live session: this node waits "
+                "until that session ends. If another node runs with this node.id, stop one of them",
             )
 
     def _caught_up(self) -> None:

@@ -138,7 +138,7 @@ class ControllerTasks:
 
     def _end_session(self, broker_id: int, reason: str) -> None:
         self.sessions.forget(broker_id)
-        self._say("controller", f"{reason}: it is fenced")
+        self._say("controller", f"{reason}: the broker is fenced")
         self._decide(partial(_fence, broker_id))
 
     def _rebalanced(self, decision: Decision[Any]) -> None:
@@ -149,7 +149,7 @@ class ControllerTasks:
 
     def _elected(self, decision: Decision[Any]) -> None:
         if decision.response:
-            self._say("controller", f"{decision.response} partitions without a leader have one again")
+            self._say("controller", f"Elected leaders for {decision.response} leaderless partitions")
         if decision.response == MOST_AT_ONCE:
             self._unclean_election_ms = self._metadata.clock() + _CONTINUE_MS
 
@@ -161,7 +161,7 @@ class ControllerTasks:
         try:
             self._metadata.decide(decide, done)
         except WireError as error:
-            self._say("controller", f"The controller could not do what was due: {error.message}")
+            self._say("controller", f"A periodic controller task failed: {error.message}")
 
 
 def _fence(broker_id: int, controller: Controller) -> Decision[Any]:

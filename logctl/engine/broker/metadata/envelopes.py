@@ -65,7 +65,7 @@ def sealed(request: Request[Any], response: Message) -> EnvelopeResponse:
 def response_in(request: Request[Any], envelope: EnvelopeResponse) -> Message:
     """The response to `request`. Raises WireError when the controller has refused the envelope, or it is malformed."""
     if envelope.error_code:
-        raise WireError(envelope.error_code, "The controller has refused to take the request from this node")
+        raise WireError(envelope.error_code, "The controller refused the request that this node forwarded")
     try:
         data = envelope.response_data or b""
         _, position = read_response_header(data, request.api_key, request.version)

@@ -112,7 +112,7 @@ class Forwarding:
     def _later(self, pending: _Pending) -> None:
         now_ms = self._clock()
         if now_ms >= pending.deadline_ms:
-            self._refuse(pending.request, WireError(errors.REQUEST_TIMED_OUT, "No leader of the quorum has answered"))
+            self._refuse(pending.request, WireError(errors.REQUEST_TIMED_OUT, "No active controller has responded"))
         else:
             self._pending.append(pending._replace(due_ms=now_ms + _AGAIN_MS))
 

@@ -56,7 +56,7 @@ LARGEST_BATCH_BYTES: Final = 8 << 20
 """What Apache's readers of the metadata log accept."""
 _READ_BYTES: Final = 1 << 20
 _HINT: Final = "Nothing was changed. Restore the directory from a backup"
-_TOO_NEW: Final = "Nothing was changed. Use a version of the engine that can run it"
+_TOO_NEW: Final = "Nothing was changed. Use a version of logctl that supports this metadata"
 
 
 @dataclass(slots=True)
@@ -99,7 +99,7 @@ def load(
     log.notes.clear()
     if log.end_offset < replay.start:
         notes.append(
-            f"{path} ends at {log.end_offset}, before its snapshot ends ({replay.start}): it goes on behind it"
+            f"{path} ends at {log.end_offset}, before its snapshot ends ({replay.start}): continuing after the snapshot"
         )
         log.truncate_fully_at(replay.start, now_ms)
     if log.end_offset != replay.end:
@@ -185,7 +185,7 @@ def replay_checked(draft: Draft, record: Any, file: str) -> None:
     try:
         draft.replay(record)
     except InconsistentRecord as contradiction:
-        raise OperationFailed(f"{file} contradicts itself: {contradiction}", _HINT) from None
+        raise OperationFailed(f"{file} is inconsistent: {contradiction}", _HINT) from None
 
 
 def check_known(record: Any, file: str) -> None:
@@ -247,7 +247,7 @@ class _Replay:
                 continue
             file = f"{self._path}/{base:020}.log"
             if base > self.end:
-                raise OperationFailed(f"{file} begins at offset {base}, but {self.end} is due", _HINT)
+                raise OperationFailed(f"{file} begins at offset {base}, but {self.end} was expected", _HINT)
             if not self._replay_segment(file, base, draft):
                 break
         self.image = draft.image()
@@ -272,7 +272,7 @@ class _Replay:
         if scanner.damage and sound_batch_follows(file, scanner.position, size):
             raise OperationFailed(
                 f"{path} is damaged at position {scanner.position} (offset {scanner.next_offset}): {scanner.damage}, "
-                "and sound records follow",
+                "and valid records follow",
                 _HINT,
             )
         self.torn = bool(scanner.damage)
@@ -308,7 +308,7 @@ def read_election_state(disk: Disk, path: str, log: Log, voters: VoterSet, notes
         if len(voters) > 1:
             raise OperationFailed(
                 f"{file} cannot be used: {damage}",
-                "Nothing was changed. This voter may have voted; take it out of the quorum and let it join anew",
+                "Nothing was changed. This node may have voted; remove it from the quorum and add it again",
             ) from None
         set_aside(disk, file, f"The election state cannot be read ({damage})", notes)
         return ElectionState(last_epoch)

@@ -184,7 +184,7 @@ class MetadataFetcher:
         offset = min(parting.end_offset, own_end if own_end >= 0 else parting.end_offset)
         if offset < committed:
             raise DivergedBelowCommit(
-                f"the leader's history parts from ours at offset {offset}, below {committed}, which was committed"
+                f"the leader's log diverges at offset {offset}, below the committed offset {committed}"
             )
         self._log.truncate_to(offset)
         if self._voters.truncate(offset):

@@ -543,8 +543,8 @@ class MetadataLog:
         records = read_bootstrap(self._disk, self._log_dir)
         if records is None:
             raise OperationFailed(
-                f"{self._log_dir} has neither metadata records nor a bootstrap.checkpoint to begin with",
-                "Restore the directory from a backup, or prepare an empty one with: logctl node format",
+                f"{self._log_dir} has neither metadata records nor a bootstrap.checkpoint",
+                "Restore the directory from a backup, or format an empty one with: logctl node format",
             )
         return records
 

@@ -49,14 +49,19 @@ _NOTHING_YET: Final = -1
 _SILENCE_MS: Final = 5_000
 _NOT_UNDERSTOOD: Final = (errors.INVALID_VOTER_KEY, errors.INCONSISTENT_VOTER_SET)
 _DISAGREEMENTS: Final = {
-    errors.CLUSTER_AUTHORIZATION_FAILED: "{who} refuses the principal of this node: add that principal to super.users "
-    "on every node. The log of the refusing node has the line",
+    errors.CLUSTER_AUTHORIZATION_FAILED: (
+        "{who} refuses the principal of this node: add that principal to super.users on every node. The log of the "
+        "refusing node shows the line to add"
+    ),
     errors.INCONSISTENT_CLUSTER_ID: "{who} belongs to another cluster: it does not take part in this quorum. "
     "Compare cluster.id in meta.properties and the addresses of the voters",
-    errors.INCONSISTENT_VOTER_SET: "This node and {who} disagree about who votes: controller.quorum.voters "
-    "must be the same on every node",
-    errors.INVALID_VOTER_KEY: "{who} does not have the directory it votes from: it was formatted anew. It "
-    "gets another vote once it has caught up; see `logctl cluster health quorum-voters`",
+    errors.INCONSISTENT_VOTER_SET: (
+        "This node and {who} disagree about the voters: controller.quorum.voters must be the same on every node"
+    ),
+    errors.INVALID_VOTER_KEY: (
+        "{who} was reformatted, so its directory id is not the voter's. It becomes a voter again once it has caught "
+        "up; see `logctl cluster health quorum-voters`"
+    ),
 }
 """Reasons for which another node refuses requests, for the node's log."""
 
@@ -277,7 +282,7 @@ class QuorumChannel:
             self._say("metadata", f"The metadata log is not followed any more: {contradiction}")
         except DiskFault as fault:
             self._ask_from_ms = self._clock() + _RETRY_MS
-            self._say("disk", f"What the leader has sent of the metadata log was not kept: {fault.message}")
+            self._say("disk", f"Could not store metadata fetched from the leader: {fault.message}")
             self._metadata.on_flush_failed(fault)
 
     def _download(self) -> None:
@@ -301,7 +306,7 @@ class QuorumChannel:
             return
         self._snapshot = self._asked = None
         self._metadata.install(download.snapshot, bytes(download.data))
-        self._say("metadata", f"Begins from the leader's snapshot {download.snapshot.file_name}")
+        self._say("metadata", f"Loaded the leader's snapshot {download.snapshot.file_name}")
 
     # ---- coming in ----
 

@@ -27,8 +27,8 @@ def answer_change(
     if broker.metadata.is_leader and not broker.quorum_channel.addresses.own:
         raise WireError(
             errors.UNSUPPORTED_VERSION,
-            "This node is its whole quorum, by its settings: give it a listener for other nodes first "
-            "(controller.listener.names), and voters in its log (kraft.version 1)",
+            "This node is configured as a single-node quorum: first give it a listener for other nodes "
+            "(controller.listener.names) and raise kraft.version to 1",
         )
 
     def done(refusal: WireError | None) -> None:

@@ -39,8 +39,8 @@ Done = Callable[[WireError | None], None]
 
 _OBSERVED_MS: Final = 3_600_000
 _OTHERS: Final = {
-    errors.INCONSISTENT_CLUSTER_ID: "it belongs to another cluster",
-    errors.INVALID_VOTER_KEY: "it has another id or another log directory",
+    errors.INCONSISTENT_CLUSTER_ID: "that node belongs to another cluster",
+    errors.INVALID_VOTER_KEY: "that node has another id or another log directory",
 }
 
 
@@ -79,9 +79,9 @@ class VoterChanges:
         self._check_version()
         known = self._metadata.raft.voter_set.get(voter.node_id)
         if known is not None:
-            raise WireError(errors.DUPLICATE_VOTER, f"Node {voter.node_id} votes already{_from(known)}")
+            raise WireError(errors.DUPLICATE_VOTER, f"Node {voter.node_id} is already a voter{_from(known)}")
         if voter.node_id < 0 or voter.directory_id == ANY_DIRECTORY:
-            raise WireError(errors.INVALID_REQUEST, "A voter is named by its node id and its log directory's id")
+            raise WireError(errors.INVALID_REQUEST, "A voter needs a node id and a directory id")
         at = self._door_of(voter)
         self._asking = True
         self._addresses.candidate = at
@@ -111,10 +111,11 @@ class VoterChanges:
         voters = self._metadata.raft.voter_set
         known = voters.get(node_id)
         if known is None or known.directory_id != directory_id:
-            where = f" from directory {uuid_text(directory_id)}" if known is not None else ""
+            where = f" with directory {uuid_text(directory_id)}" if known is not None else ""
             raise WireError(
                 errors.VOTER_NOT_FOUND,
-                f"Node {node_id} does not vote{where}" + (f"; it does{_from(known)}" if known is not None else ""),
+                f"Node {node_id} is not a voter{where}"
+                + (f"; it is a voter{_from(known)}" if known is not None else ""),
             )
         if len(voters) == 1:
             raise WireError(errors.INVALID_REQUEST, f"Node {node_id} is the only voter; add another one first")
@@ -126,12 +127,14 @@ class VoterChanges:
         self._check_leader(cluster_id)
         if epoch != raft.epoch:
             code = errors.FENCED_LEADER_EPOCH if epoch < raft.epoch else errors.UNKNOWN_LEADER_EPOCH
-            raise WireError(code, f"The epoch is {raft.epoch}")
+            raise WireError(code, f"The current leader epoch is {raft.epoch}")
         if not raft.voter_set.has(voter.node_id, voter.directory_id):
-            raise WireError(errors.VOTER_NOT_FOUND, f"Node {voter.node_id} does not vote")
+            raise WireError(errors.VOTER_NOT_FOUND, f"Node {voter.node_id} is not a voter")
         self._door_of(voter)
         if not voter.lowest <= metadata.voters.newest.kraft_version <= voter.highest:
-            raise WireError(errors.INVALID_REQUEST, f"Node {voter.node_id} cannot run this kraft.version")
+            raise WireError(
+                errors.INVALID_REQUEST, f"Node {voter.node_id} does not support the cluster's kraft.version"
+            )
         if not metadata.voters.are_in_the_log:
             self._note(voter)
             done(None)
@@ -149,7 +152,7 @@ class VoterChanges:
         if not 0 <= level <= NEWEST_KRAFT_VERSION:
             raise WireError(errors.INVALID_UPDATE_VERSION, f"There is no kraft.version {level}, only 0 and 1")
         if level < now:
-            raise WireError(errors.INVALID_UPDATE_VERSION, "kraft.version does not fall: the log names the voters")
+            raise WireError(errors.INVALID_UPDATE_VERSION, "kraft.version cannot be downgraded")
         if level == now:
             done(None)
             return
@@ -192,7 +195,7 @@ class VoterChanges:
         if found is None:
             raise WireError(
                 errors.INVALID_REQUEST,
-                f"Node {voter.node_id} names no listener {' or '.join(names)}, on which voters are reached",
+                f"Node {voter.node_id} has no controller listener named {' or '.join(names)}",
             )
         return found
 
@@ -211,8 +214,8 @@ class VoterChanges:
         if seen is None or seen.caught_up_ms <= 0:
             raise WireError(
                 errors.REQUEST_TIMED_OUT,
-                f"Node {voter.node_id} has not copied the metadata log up to its end from that directory yet; let it "
-                "run until it has, and try again",
+                f"Node {voter.node_id} has not caught up with the metadata log in the given directory yet; keep the "
+                "node running and try again",
             )
 
     def _note(self, voter: VoterNode) -> None:
@@ -263,7 +266,7 @@ class VoterChanges:
         """Answer a request whose timeout is over before the commit; the change may still be committed."""
         if self._waiting is not None and now_ms >= self._waiting[0]:
             (_, done), self._waiting = self._waiting, None
-            done(WireError(errors.REQUEST_TIMED_OUT, "The change is written, but not committed yet"))
+            done(WireError(errors.REQUEST_TIMED_OUT, "The change of voters is written, but not committed yet"))
 
     def next_deadline_ms(self) -> int | None:
         return self._waiting[0] if self._waiting is not None else None
@@ -271,4 +274,4 @@ class VoterChanges:
 
 def _from(voter: VoterNode) -> str:
     known = voter.directory_id != ANY_DIRECTORY
-    return f" from directory {uuid_text(voter.directory_id)}" if known else ""
+    return f" with directory {uuid_text(voter.directory_id)}" if known else ""

@@ -149,7 +149,7 @@ class VoterRegistration:
         if former is not None:
             if not self._replaces:
                 self._replaces = True
-                self._say("quorum", "The vote of this node belongs to a directory that is gone: it is replaced")
+                self._say("quorum", "This node is a voter with a lost directory: registering its new directory")
             return RemoveRaftVoterRequest(
                 cluster_id=self._cluster_id, voter_id=own.node_id, voter_directory_id=former.directory_id
             )

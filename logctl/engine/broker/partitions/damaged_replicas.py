@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 _GONE: Final = errors.UNKNOWN_TOPIC_OR_PARTITION
 """What a replica answers that is not held here any more."""
-_SHORT: Final = "ends before what an orderly stop had left of it"
+_SHORT: Final = "is shorter than at the last clean shutdown"
 
 
 class LogFolder(NamedTuple):
@@ -89,13 +89,16 @@ class DamagedReplicas:
             return  # its directory fails: that is said, and done about, elsewhere
         if damage:
             self._waiting[replica] = None
-            self._say("recovery", f"{replica.log.name} is damaged: {damage}. It is copied anew when another is in sync")
+            self._say(
+                "recovery",
+                f"{replica.log.name} is damaged: {damage}. It will be copied again once another replica is in sync",
+            )
             self.tell()
 
     def found_short(self, replica: Replica) -> None:
         """Its log was opened late, and lacks records."""
         name = f"{replica.topic}-{replica.partition}"
-        self._say("recovery", f"{name} {_SHORT}: it is copied anew before it is served")
+        self._say("recovery", f"{name} {_SHORT}: it will be copied again before it is served")
         replica.fence()
         self._tell(replica)
 

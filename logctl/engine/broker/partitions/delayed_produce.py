@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 Key = tuple[int, int]
 """(place of the topic in the request, place of the partition in the topic)."""
-_LATE: Final = "Not all in-sync replicas have the batch yet; it may be kept all the same"
+_LATE: Final = "Not all in-sync replicas have the batch yet; it may still be committed"
 
 
 class DelayedResponse:

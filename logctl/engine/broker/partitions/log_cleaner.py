@@ -353,16 +353,16 @@ class LogCleaner:
         elif end_offset >= self._triggered.get(replica, _NEVER_MS):
             del self._triggered[replica]
         self._due_ms = self._all_due_ms = now_ms
-        sizes = f"{stats.before_bytes} bytes became {stats.after_bytes}"
+        sizes = f"{stats.before_bytes} bytes reduced to {stats.after_bytes}"
         self._say("compaction", f"{task.log.name} is compacted up to offset {end_offset}: {sizes} in {took_ms} ms")
 
     def _fail(self, task: CleaningTask, problem: DiskFault | WireError, now_ms: int) -> None:
         self._abandon(task)
         before = self.failures.get(task.replica)
         pause_ms = min(before.pause_ms * 2, _LAST_RETRY_MS) if before else _FIRST_RETRY_MS
-        again = f"it is tried again in {pause_ms // 1000} s"
+        again = f"retrying in {pause_ms // 1000} s"
         if not isinstance(problem, DiskFault):
-            pause_ms, again = _NEVER_MS, f"it is not tried again before `logctl compact trigger {task.replica.topic}`"
+            pause_ms, again = _NEVER_MS, f"run `logctl compact trigger {task.replica.topic}` to retry"
         self._triggered.pop(task.replica, None)
         self.failures[task.replica] = CleaningFailure(problem.message, now_ms + pause_ms, pause_ms)
         self._say("compaction", f"{task.log.name} cannot be compacted: {problem.message}; {again}")

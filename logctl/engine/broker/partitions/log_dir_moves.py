@@ -108,7 +108,7 @@ class LogDirMoves:
         log = self._open(replica, path, now_ms, start_offset=None)
         self._moves[replica] = LogDirMove(replica, source, target, log)
         self._due_ms = now_ms
-        self._say("move", f"{place.folder} begins to move from {source.path} to {target.path}")
+        self._say("move", f"Moving {place.folder} from {source.path} to {target.path}")
 
     def _open(self, replica: Replica, path: str, now_ms: int, start_offset: int | None) -> Log:
         return Log.open(
@@ -147,7 +147,7 @@ class LogDirMoves:
             if copy.end_offset > source.written_end:
                 copy.truncate_to(source.written_end)
         except DiskFault as fault:
-            self._say("move", f"{move.place.folder} does not move to {move.target.path}: {fault.message}")
+            self._say("move", f"Cannot move {move.place.folder} to {move.target.path}: {fault.message}")
             self.cancel(replica)
         move.unflushed, move.marked_end = 0, min(move.marked_end, copy.end_offset)
 
@@ -156,7 +156,7 @@ class LogDirMoves:
         for move in self.all():
             if directory in (move.source, move.target):
                 del self._moves[move.replica]
-                self._say("move", f"{move.place.folder} does not move to {move.target.path}: {directory.path} failed")
+                self._say("move", f"Cannot move {move.place.folder} to {move.target.path}: {directory.path} failed")
 
     def close(self) -> None:
         """The node stops; the copies are left in order, and the moves are begun anew at the next start."""
@@ -181,7 +181,7 @@ class LogDirMoves:
             try:
                 self._advance(move, now_ms)
             except (DiskFault, WireError) as problem:
-                self._say("move", f"{move.place.folder} does not move to {move.target.path}: {problem.message}")
+                self._say("move", f"Cannot move {move.place.folder} to {move.target.path}: {problem.message}")
                 self.cancel(move.replica)
 
     def _may_copy(self, now_ms: int) -> bool:

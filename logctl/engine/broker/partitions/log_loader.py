@@ -36,7 +36,7 @@ from logctl.engine.log.log import Log
 from logctl.engine.log.restored_segments import set_aside_bases
 from logctl.engine.log.segment import OpenFiles
 
-_OF_ANOTHER_TOPIC: Final = "is what another topic of this name has left"
+_OF_ANOTHER_TOPIC: Final = "belongs to another topic with the same name"
 _BARE: Final = {METADATA_FILE, EPOCHS_FILE}
 """What a folder holds as long as nothing was written to its log."""
 
@@ -111,7 +111,7 @@ class LogLoader:
                     named = partition.directory_of(node_id) if partition is not None and is_held else None
                     kept, spare = (directory, other) if named == directory.directory_id else (other, directory)
                     lying[place] = kept
-                    self.set_aside(place, spare, f"is in {kept.path} too")
+                    self.set_aside(place, spare, f"also exists in {kept.path}")
         return lying
 
     def _is_of_another_topic(self, path: str, topic_id: bytes) -> bool:
@@ -218,7 +218,7 @@ class LogLoader:
             self._disk.mkdirs(target)
             for name in names:
                 self._disk.rename(f"{path}/{name}", f"{target}/{name}")
-            self._say("recovery", f"{place.folder} moved away; what had been set aside of it is kept in {target}")
+            self._say("recovery", f"{place.folder} moved away; its damaged files are kept in {target}")
 
     def log_notes(self, log: Log) -> None:
         """What recovery, or the log's own care since then, has to say."""

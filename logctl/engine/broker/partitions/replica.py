@@ -278,7 +278,7 @@ class Replica(WatchKey):
         if acks == -1 and self.short_of_isr:
             wanted = self.log.config.min_insync_replicas
             raise WireError(
-                errors.NOT_ENOUGH_REPLICAS, f"{len(self.isr)} in sync, min.insync.replicas asks for {wanted}"
+                errors.NOT_ENOUGH_REPLICAS, f"{len(self.isr)} replica(s) in sync, but min.insync.replicas is {wanted}"
             )
         appended = self.log.stage(batches, self.leader_epoch, now_ms, CLIENT)
         if appended.duplicate:
@@ -336,7 +336,7 @@ class Replica(WatchKey):
         self._staged = False
         self.log.discard_staged()
         if self._pending_batches is not None:
-            lost = WireError(errors.KAFKA_STORAGE_ERROR, "The disk did not take the batch")
+            lost = WireError(errors.KAFKA_STORAGE_ERROR, "The batch could not be written to disk")
             self._pending_batches.fail_from(self.log.end_offset, lost)
         self._waiting.stir(self)
 

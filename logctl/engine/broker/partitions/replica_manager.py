@@ -158,11 +158,11 @@ class ReplicaManager:
         self._openings.follow(delta.new)
         for topic in delta.created:
             opened = self._apply_partitions(topic, {})
-            self._say("topic", f"Created {topic.name} with {_count(opened, 'partition')} here")
+            self._say("topic", f"Created {topic.name} with {_count(opened, 'partition')} on this node")
         for before, after in delta.changed:
             opened = self._apply_partitions(after, before.partitions)
             if opened:
-                self._say("topic", f"{after.name} got {_count(opened, 'more partition')} here")
+                self._say("topic", f"{after.name} got {_count(opened, 'more partition')} on this node")
         if delta.configs:
             self._apply_configs(delta)
         self._save_corrections()
@@ -298,7 +298,8 @@ class ReplicaManager:
         self.losses.add(key)
         self.unreported[key] = LOST_DIRECTORY
         self._say(
-            "recovery", f"{location.place.folder} lacks what it held: nothing is led here before it is copied anew"
+            "recovery",
+            f"{location.place.folder} has lost data: this replica cannot lead until it is copied from another",
         )
 
     def _open_log(self, replica: Replica) -> Log:
@@ -418,7 +419,7 @@ class ReplicaManager:
         if location is not None:
             self._give_up(location, self._now_ms)
             self._or_say(partial(self._disk.sync_dir, location.directory.path))
-            self._say("topic", f"{topic.name}-{number} is held by other nodes now; its log here is removed")
+            self._say("topic", f"{topic.name}-{number} was reassigned to other nodes; removing its local log")
 
     def _begin_anew(self, replica: Replica, partition: PartitionRegistration) -> None:
         """Another leads, and this replica is known not to count: what it has is set aside."""
@@ -427,7 +428,7 @@ class ReplicaManager:
         self._close_off(location)
         if replica.awake:
             self._or_say(partial(replica.log.close, clean=False))
-        self._openings.set_aside(location.place, location.directory, "is damaged and is copied anew")
+        self._openings.set_aside(location.place, location.directory, "is damaged and will be copied again")
         topic = TopicImage(replica.topic, replica.topic_id, {})
         self._open(topic, replica.partition, partition, None)
 
@@ -475,8 +476,8 @@ class ReplicaManager:
             replica.fence()
         self._say(
             "disk",
-            f"The log directory {directory.path} is closed, and {_count(len(fenced), 'partition')} with it, "
-            f"until the node is started anew: {fault.message}",
+            f"The log directory {directory.path} and its {_count(len(fenced), 'partition')} are offline until the "
+            f"node restarts: {fault.message}",
         )
 
     # Housekeeping.

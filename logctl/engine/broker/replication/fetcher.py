@@ -378,7 +378,9 @@ class Fetcher:
             self._node.disk_failed(copied.replica, fault)
         except WireError as error:
             replica = copied.replica
-            self._node.say(f"{replica.topic}-{replica.partition} cannot take what node {self.leader_id} sent: {error}")
+            self._node.say(
+                f"{replica.topic}-{replica.partition} cannot append records from leader {self.leader_id}: {error}"
+            )
             self._pause_one(copied, now_ms)
 
     def _obey(self, copied: PartitionFetchState, told: Any, now_ms: int) -> None:
@@ -428,20 +430,21 @@ class Fetcher:
         end = log.end_offset
         if offset < replica.high_watermark:
             self._node.say(
-                f"{replica.topic}-{replica.partition} is cut to offset {offset}, below {replica.high_watermark}, which "
-                f"was acknowledged: node {self.leader_id} leads without it (an unclean election, or a fault)"
+                f"{replica.topic}-{replica.partition} is truncated to offset {offset}, below the high watermark "
+                f"{replica.high_watermark}: leader {self.leader_id} lacks acknowledged records (an unclean election, "
+                "or a fault)"
             )
         replica.cut(offset)
         if offset < end:
             self._cut.append(replica)
             name = f"{replica.topic}-{replica.partition}"
-            self._node.say(f"{name} is cut from offset {end} to {offset}, where the log of node {self.leader_id} parts")
+            self._node.say(f"{name} is truncated from offset {end} to {offset}, where leader {self.leader_id} diverges")
 
     def _begin_anew(self, replica: Replica, offset: int, now_ms: int) -> None:
         replica.begin_anew(offset, now_ms)
         self._cut.append(replica)
         name = f"{replica.topic}-{replica.partition}"
-        self._node.say(f"{name} begins anew at offset {offset}: node {self.leader_id} has nothing before")
+        self._node.say(f"{name} restarts at offset {offset}, the log start offset of leader {self.leader_id}")
 
 
 _SESSION_GONE: Final = (

@@ -219,7 +219,7 @@ class IsrManager:
             late = followers.late(replica.log.written_end, now_ms, self._silence.session_ms)
             gone = [one for one in late if one in silent]
             if gone:
-                self._drop(replica, gone, f"has not asked for anything for {self._silence.session_ms} ms")
+                self._drop(replica, gone, f"has not fetched for {self._silence.session_ms} ms")
         members = {one for replica in self._led if replica.followers is not None for one in replica.followers.isr}
         self._silence.forget(silent - members)
 

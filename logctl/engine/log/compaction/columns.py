@@ -83,7 +83,7 @@ def read(payloads: Sequence[bytes | memoryview], counts: Sequence[int]) -> Colum
             raise InvalidRecord("A record ends inside its key")
         has_value = data[value] != 1
     except IndexError:
-        raise InvalidRecord("The records end inside a record") from None
+        raise InvalidRecord("The batch ends inside a record") from None
     key_length[is_null] = -1
     since = ((since >> 1) & _TOP_BIT_CLEAR) ^ -(since & 1)
     return Columns(joined, first_rows, start, end, since, tail, delta >> 1, key, key_length, has_value)
@@ -155,9 +155,9 @@ def _walk(data: bytes, count: int) -> Numbers:
             length, at = _long_number(data, length & 0x7F, at)
         at += length >> 1
     if at > len(data):
-        raise InvalidRecord("The records end inside a record")
+        raise InvalidRecord("The batch ends inside a record")
     if at < len(data):
-        raise InvalidRecord(f"{len(data) - at} bytes are left behind the {count} records announced")
+        raise InvalidRecord(f"{len(data) - at} extra bytes follow the {count} records of the batch")
     return np.array(found)
 
 
