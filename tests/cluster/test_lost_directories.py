@@ -20,7 +20,6 @@ from support.waiting import wait_until
 
 from logctl.engine.log.disk import RealDisk
 from logctl.engine.node import new_uuid, wall_ms
-from logctl.engine.process.node_log import LINES_PER_SECOND
 from logctl.engine.storage.meta_properties import format_directories
 from logctl.wire.records import iter_batches
 
@@ -103,8 +102,7 @@ def test_the_last_in_sync_member_does_not_lead_without_what_it_had(room: Acciden
     logged_before = len(room.nodes[last].diary)
     room.nodes[last].start()
     logged = room.nodes[last].diary[logged_before:]
-    is_rate_limited = logged.count(" recovery ") >= LINES_PER_SECOND  # __consumer_offsets alone has as many partitions
-    assert f"{room.topic}-0 has lost data" in logged or is_rate_limited
+    assert f"{room.topic}-0 has lost data" in logged
     room.nodes[behind].start()
     assert_led_by_nobody(room, last)
     room.nodes[last].kill()

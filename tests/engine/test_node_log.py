@@ -47,6 +47,14 @@ def test_repeated_entries_are_counted_instead_of_written() -> None:
     assert f"{500 - LINES_PER_SECOND} more entries of this kind were left out" in lines[-2]
 
 
+def test_recovery_entries_are_exempt_from_the_rate_limit() -> None:
+    out = io.StringIO()
+    diary = NodeLog(out, clock=lambda: 100.0)
+    for partition in range(2 * LINES_PER_SECOND):
+        diary.say("recovery", f"orders-{partition} has lost data")
+    assert out.getvalue().count("has lost data") == 2 * LINES_PER_SECOND
+
+
 def test_a_closed_pipe_does_not_stop_the_node() -> None:
     out = io.StringIO()
     out.close()

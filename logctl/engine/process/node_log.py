@@ -17,6 +17,8 @@ from collections.abc import Callable
 from typing import Final, TextIO
 
 LINES_PER_SECOND: Final = 50
+_UNLIMITED_KIND: Final = "recovery"
+"""These entries name the partitions whose data was lost, truncated or set aside, so the operator needs all of them."""
 
 
 class NodeLog:
@@ -32,7 +34,7 @@ class NodeLog:
     def say(self, kind: str, sentence: str, **facts: object) -> None:
         """One entry."""
         now = self._clock()
-        if self._may_say(kind, int(now)):
+        if kind == _UNLIMITED_KIND or self._may_say(kind, int(now)):
             self._write(now, kind, sentence, facts)
         for listener in self.listeners:
             listener(kind, sentence)
