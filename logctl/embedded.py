@@ -264,7 +264,7 @@ class _Process:
     def __init__(self) -> None:
         self._scratch: Scratch | None = None
         self._process: Detached | None = None
-        self._leash = -1
+        self._parent_pipe = -1
 
     @property
     def diary(self) -> str:
@@ -275,9 +275,9 @@ class _Process:
         from logctl.local.local_nodes import describe
 
         self._scratch, entries = _prepared(port, settings)
-        end, self._leash = os.pipe()
+        end, self._parent_pipe = os.pipe()
         try:
-            self._process = start_detached(entries, self._scratch.diary, scratch=self._scratch, leash=end)
+            self._process = start_detached(entries, self._scratch.diary, scratch=self._scratch, parent_pipe=end)
         finally:
             os.close(end)
         for _ in self._process.events(timeout_s):
@@ -286,14 +286,14 @@ class _Process:
 
     def stop(self, timeout_s: float) -> None:
         process, self._process = self._process, None
-        leash, self._leash = self._leash, -1
+        parent_pipe, self._parent_pipe = self._parent_pipe, -1
         if process is not None:
             try:
                 process.end(signal.SIGTERM, timeout_s)
             except subprocess.TimeoutExpired:
                 process.end(signal.SIGKILL)
-        if leash >= 0:
-            os.close(leash)
+        if parent_pipe >= 0:
+            os.close(parent_pipe)
         if self._scratch is not None:
             self._scratch.remove()
 
@@ -342,7 +342,7 @@ class _Thread:
             except BaseException as failure:
                 self._failure = failure
             finally:
-                engine.let_go()
+                engine.close()
                 self._ready.set()
 
     def _set_ready(self, addresses: list[str]) -> None:

@@ -1,6 +1,7 @@
 """A node in the background: what `lifecycle.start_detached` runs.
 
-    python -m logctl.engine --announce=FD --settings=FD --diary=FILE --log-format=text [--scratch=FD:DIR] [--leash=FD]
+    python -m logctl.engine --announce=FD --settings=FD --diary=FILE --log-format=text
+        [--scratch=FD:DIR] [--parent-pipe=FD]
 
 Its settings are read from a pipe, as JSON: lists of name, value and place. Until it is ready the node also writes its
 log, as JSON, to the descriptor `--announce`, where the process that started it reads the progress, or the failure. A
@@ -31,11 +32,11 @@ class Announcer:
         self._descriptor: int | None = descriptor
 
     def entry(self, kind: str, sentence: str) -> None:
-        self.tell(kind=kind, message=sentence)
+        self.send(kind=kind, message=sentence)
         if kind in ("ready", "failed"):
             self.close()
 
-    def tell(self, **facts: str) -> None:
+    def send(self, **facts: str) -> None:
         if self._descriptor is not None:
             try:
                 os.write(self._descriptor, json.dumps(facts).encode() + b"\n")
@@ -67,12 +68,12 @@ def main(arguments: list[str]) -> int:
     try:
         from logctl.engine.node import run
 
-        leash = int(flags["leash"]) if "leash" in flags else None
-        run(entries, diary=diary, diary_path=flags["diary"], format_if_new=True, leash=leash)
+        parent_pipe = int(flags["parent-pipe"]) if "parent-pipe" in flags else None
+        run(entries, diary=diary, diary_path=flags["diary"], format_if_new=True, parent_pipe=parent_pipe)
         if scratch is not None:
             scratch.remove()
     except LogctlError as error:
-        announcer.tell(kind="failed", error=type(error).__name__, message=error.message, hint=error.hint)
+        announcer.send(kind="failed", error=type(error).__name__, message=error.message, hint=error.hint)
         diary.say("failed", f"{error.message}. {error.hint}".strip())
         return 1
     return 0

@@ -254,7 +254,7 @@ class NodeComponents:
             yield from self.replicas.starting(image, self._clock())
             self.broker.copy_replicas(copying_pace(self.settings))
             self.broker.groups.start(image, applied_offset, self._clock())
-        self.broker.client_quotas.obey(image.quotas)
+        self.broker.client_quotas.configure(image.quotas)
         metadata.listeners.append(self._image_changed)
         if metadata.image is not image:
             self._image_changed(image, metadata.image, None)
@@ -318,7 +318,7 @@ class NodeComponents:
         if any(kind == ResourceType.BROKER for kind, _ in delta.configs):
             self._take_dynamic_settings(new)
         if old.quotas is not new.quotas:
-            self.broker.client_quotas.obey(new.quotas)
+            self.broker.client_quotas.configure(new.quotas)
         if self.settings.is_broker:
             self.replicas.apply(delta, now_ms)
             self.broker.groups.apply(delta, self.metadata.applied_offset, now_ms)
@@ -332,7 +332,7 @@ class NodeComponents:
         for name, sentence in self.settings.unfit.items():
             if name not in told:
                 self._say("settings", f"Ignoring a setting stored in the cluster: {sentence}")
-        self.replicas.obey(log_rules(self.settings))
+        self.replicas.configure(log_rules(self.settings))
         self.broker.cleaner.settings = cleaner_rules(self.settings)
         for listener in self.settings_listeners:
             listener()

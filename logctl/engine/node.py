@@ -76,10 +76,10 @@ def run(
     diary: NodeLog | None = None,
     diary_path: str | None = None,
     ready: Callable[[list[str]], None] | None = None,
-    leash: int | None = None,
+    parent_pipe: int | None = None,
 ) -> None:
-    """Run a node until it is stopped, or until the descriptor `leash` is at its end, because the process at its other
-    end has ended. `ready` is called with the addresses. Raises LogctlError when the node cannot start."""
+    """Run a node until it is stopped, or until the descriptor `parent_pipe` is at its end, because the process at its
+    other end has ended. `ready` is called with the addresses. Raises LogctlError when the node cannot start."""
     settings = Settings.of(entries)
     node = NodeProcess(settings, diary or NodeLog(sys.stderr, log_format), diary_path)
     if ready is not None:
@@ -87,13 +87,13 @@ def run(
     try:
         _raise_file_limit()
         node.start(format_if_new=format_if_new)
-        node.obey_signals()
-        if leash is not None:
-            node.obey_leash(leash)
+        node.handle_signals()
+        if parent_pipe is not None:
+            node.watch_parent_pipe(parent_pipe)
         _settle_memory()
         node.serve()
     finally:
-        node.let_go()
+        node.close()
 
 
 def format_node(
@@ -140,7 +140,7 @@ class NodeProcess:
         self._fatal_reason = ""
 
     def start(self, *, format_if_new: bool) -> None:
-        """Everything up to `ready`. Raises LogctlError; `let_go` must be called then."""
+        """Everything up to `ready`. Raises LogctlError; `close` must be called then."""
         begun = time.monotonic()
         secured = _secured_listeners(self.settings)
         self._folders.lock()
@@ -167,7 +167,7 @@ class NodeProcess:
         self._server.secured = secured
         self._parts.check_listeners()
         bound = self._listen()
-        self._parts.settings_listeners.append(lambda: self._server.obey(limits_of(self.settings)))
+        self._parts.settings_listeners.append(lambda: self._server.configure(limits_of(self.settings)))
         self._peers = self._connect_peers()
         if secured:
             self._watch_listeners(secured)
@@ -338,12 +338,12 @@ class NodeProcess:
         if self._fatal_reason:
             raise OperationFailed(self._fatal_reason)
 
-    def obey_signals(self) -> None:
+    def handle_signals(self) -> None:
         """SIGTERM and SIGINT stop the node. Only in the main thread of a process that is the node's."""
         for number in (signal.SIGTERM, signal.SIGINT):
             self._loop.add_signal_handler(number, self._signalled, number)
 
-    def obey_leash(self, descriptor: int) -> None:
+    def watch_parent_pipe(self, descriptor: int) -> None:
         """The end of a pipe or terminal stops the node. Raises UsageError when the descriptor cannot be waited for."""
         try:
             self._loop.add_reader(descriptor, self._input_ended, descriptor)
@@ -414,7 +414,7 @@ class NodeProcess:
             self._server.tick_soon()
             await asyncio.sleep(0.05)
 
-    def let_go(self) -> None:
+    def close(self) -> None:
         """Release locks and threads, and remove the description of this node from the list of local nodes."""
         if self._description is not None:
             local_nodes.withdraw(self._description)

@@ -149,7 +149,7 @@ def quota_overhead(one, topic, seconds, note):
 def bookkeeping(note):
     """Timed alone: the CPU of a broker differs by more between two runs than a quota adds."""
     table, peer = QuotaTable("producer_byte_rate", QuotaUsage, 11, 1000), SimpleNamespace(principal="User:ann")
-    table.obey({(("user", "ann"),): {table.key: 1 << 40}})
+    table.configure({(("user", "ann"),): {table.key: 1 << 40}})
     count, began = 200_000, time.process_time()
     for now_ms in range(count):
         table.usage(peer, "rdkafka", now_ms).record(1024, now_ms)

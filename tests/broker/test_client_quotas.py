@@ -70,27 +70,27 @@ def test_a_clock_that_is_set_back_starts_a_new_window() -> None:
 
 def test_a_changed_limit_holds_for_what_was_used_before() -> None:
     table = QuotaTable(PRODUCED, QuotaUsage, 11, 1000)
-    assert table.obey({EVERYBODY: {PRODUCED: 100.0}})
+    assert table.configure({EVERYBODY: {PRODUCED: 100.0}})
     used = table.usage(ANN, "app", START_MS)
     assert used is not None
     assert used.record(1000, START_MS) == 0
-    table.obey({EVERYBODY: {PRODUCED: 50.0}})
+    table.configure({EVERYBODY: {PRODUCED: 50.0}})
     assert table.usage(ANN, "app", START_MS) is used
     assert used.pause_ms(START_MS) == 10_000
 
 
 def test_a_default_limit_is_counted_for_each_user() -> None:
     table = QuotaTable(PRODUCED, QuotaUsage, 11, 1000)
-    table.obey({EVERYBODY: {PRODUCED: 100.0}})
+    table.configure({EVERYBODY: {PRODUCED: 100.0}})
     assert table.usage(ANN, "app", START_MS) is table.usage(ANN, "web", START_MS)
     assert table.usage(ANN, "app", START_MS) is not table.usage(BOB, "app", START_MS)
-    assert not table.obey({EVERYBODY: {FETCHED: 1.0}})
+    assert not table.configure({EVERYBODY: {FETCHED: 1.0}})
     assert table.usage(ANN, "app", START_MS) is None
 
 
 def test_names_that_clients_make_up_do_not_add_up() -> None:
     table = QuotaTable(PRODUCED, QuotaUsage, 11, 1000)
-    table.obey({(("client-id", None),): {PRODUCED: 100.0}})
+    table.configure({(("client-id", None),): {PRODUCED: 100.0}})
     busy = table.usage(ANN, "busy", START_MS)
     assert busy is not None
     for number in range(5000):
@@ -123,7 +123,7 @@ def live(tmp_path: Path) -> Iterator[LiveServer]:
 
 
 def limit(live: LiveServer, **limits: float) -> None:
-    live.run(lambda: live.room.broker.client_quotas.obey({(("client-id", "test"),): limits} if limits else {}))
+    live.run(lambda: live.room.broker.client_quotas.configure({(("client-id", "test"),): limits} if limits else {}))
 
 
 def produce(size: int = 1000, acks: int = -1) -> ProduceRequest:
@@ -189,7 +189,7 @@ def test_a_consumer_above_its_quota_gets_nothing_and_loses_nothing(tmp_path: Pat
     room.create("orders")
     for _ in range(3):
         room.answer(produce(), 9)
-    room.broker.client_quotas.obey({EVERYBODY: {FETCHED: 120.0}})
+    room.broker.client_quotas.configure({EVERYBODY: {FETCHED: 120.0}})
     first, throttle_ms = fetch(room, 0, 0)
     size = records(first)
     assert 1000 < size < 1200, "one batch of three: a response has what one sample allows, or one batch"
@@ -211,7 +211,7 @@ def test_a_batch_larger_than_any_window_is_fetched_once_the_client_is_within_its
     room = Room(tmp_path)
     room.create("orders")
     room.answer(produce(5000), 9)
-    room.broker.client_quotas.obey({EVERYBODY: {FETCHED: 100.0}})
+    room.broker.client_quotas.configure({EVERYBODY: {FETCHED: 100.0}})
     answer, throttle_ms = fetch(room, 0, -1)
     assert records(answer) > 5000
     assert throttle_ms > 40_000
@@ -249,7 +249,7 @@ def test_a_quota_of_time_that_is_set_in_between_counts_from_then_on(live: LiveSe
     quotas = live.room.broker.client_quotas
 
     def set_limit(*arguments: Any) -> Any:
-        quotas.obey({(("client-id", "test"),): {"request_percentage": 50.0}})
+        quotas.configure({(("client-id", "test"),): {"request_percentage": 50.0}})
         return handle(*arguments)
 
     handle, live.room.broker.handle = live.room.broker.handle, set_limit  # type: ignore[method-assign]
@@ -260,7 +260,9 @@ def test_a_quota_of_time_that_is_set_in_between_counts_from_then_on(live: LiveSe
 
 
 def test_an_address_above_its_quota_is_refused_after_a_pause(live: LiveServer) -> None:
-    live.run(lambda: live.room.broker.client_quotas.obey({(("ip", "127.0.0.1"),): {"connection_creation_rate": 0.199}}))
+    live.run(
+        lambda: live.room.broker.client_quotas.configure({(("ip", "127.0.0.1"),): {"connection_creation_rate": 0.199}})
+    )
     first, second = live.connect(), live.connect()
     assert first.ask(ApiVersionsRequest("test", "1"), 3).error_code == 0
     assert second.is_closed()
@@ -283,7 +285,7 @@ def codes(answer: Any) -> list[int]:
 
 def test_partitions_above_the_quota_are_refused_to_clients_that_know_the_error(tmp_path: Path) -> None:
     node = Assembled(tmp_path)
-    node.broker.client_quotas.obey({EVERYBODY: {"controller_mutation_rate": 1.0}})
+    node.broker.client_quotas.configure({EVERYBODY: {"controller_mutation_rate": 1.0}})
     assert codes(node.ask(new("a", "b", "c", partitions=10, validate_only=True), 6)) == [0, 0, 0]
     assert codes(node.ask(new("a", "b", "c", partitions=10), 6)) == [0, 0, errors.THROTTLING_QUOTA_EXCEEDED]
     assert codes(node.ask(new("old", partitions=10), 5)) == [0], "version 5 does not know the error"

@@ -187,7 +187,7 @@ def test_out_of_descriptors_the_server_waits_instead_of_spinning(
         assert known.ask(HELLO, 3).error_code == errors.NONE
         [listening] = live.server._listening
         problem = OSError(24, "Too many open files")
-        live.run(lambda: live.server._breathe(listening, "PLAINTEXT", problem))
+        live.run(lambda: live.server._on_accept_error(listening, "PLAINTEXT", problem))
         assert live.said("ulimit -n")
         assert known.ask(HELLO, 3).error_code == errors.NONE
         assert live.connect().ask(HELLO, 3).error_code == errors.NONE, "it listens again after a second"

@@ -28,5 +28,5 @@ def test_the_host_of_an_acl_against_a_clients_address(host: str, client: str, ex
 
 def test_a_node_limits_an_address_whose_quota_has_another_spelling() -> None:
     table = QuotaTable("connection_creation_rate", QuotaUsage, 11, 1000)
-    table.obey({(("ip", "0:0::01"),): {"connection_creation_rate": 5}})
+    table.configure({(("ip", "0:0::01"),): {"connection_creation_rate": 5}})
     assert table.usage_of_address("::1", 0).limit == 5

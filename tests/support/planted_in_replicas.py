@@ -48,7 +48,7 @@ def fetches_before_it_has_flushed(patch: pytest.MonkeyPatch) -> None:
 
 def truncates_to_the_leaders_end_of_the_epoch(patch: pytest.MonkeyPatch) -> None:
     """KIP-279: after two failovers the epoch that both know may have ended earlier here."""
-    genuine = Fetcher._part
+    genuine = Fetcher._truncate_diverged
 
     def part(self: Fetcher, copied: PartitionFetchState, parting: Any) -> None:
         log = copied.replica.log
@@ -59,7 +59,7 @@ def truncates_to_the_leaders_end_of_the_epoch(patch: pytest.MonkeyPatch) -> None
             del log.end_offset_for_epoch
 
     patch.setattr(Log, "__slots__", (), raising=False)
-    patch.setattr(Fetcher, "_part", part)
+    patch.setattr(Fetcher, "_truncate_diverged", part)
 
 
 def never_diverges(patch: pytest.MonkeyPatch) -> None:

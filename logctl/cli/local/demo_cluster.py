@@ -31,11 +31,11 @@ def main(folder: Path, ports: Sequence[int]) -> None:
     signal.signal(signal.SIGTERM, lambda number, frame: stopped.set())
     threading.Thread(target=_wait_for_end, args=(stopped,), daemon=True).start()
     os.environ.update(user_folders(folder))
-    from logctl.cli.local.local_cluster import leash, stop_together
+    from logctl.cli.local.local_cluster import parent_pipe, stop_together
 
     starts: list[NodeStart] = []
     try:
-        with leash(detach=False) as reading:
+        with parent_pipe(detach=False) as reading:
             starts += start_nodes(folder / "nodes", ports, reading)
             if not stopped.is_set():
                 _work([address for one in starts for address in one.node.addresses], stopped)
@@ -53,7 +53,7 @@ def _wait_for_end(stopped: threading.Event) -> None:
 
 
 def start_nodes(folder: Path, ports: Sequence[int], reading: int | None) -> list[NodeStart]:
-    """Start a node at each port, and wait until all answer. `reading`: of a leash."""
+    """Start a node at each port, and wait until all answer. `reading`: of a parent pipe."""
     from logctl.cli.local.local_cluster import bring_up, prepare, start_of
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.engine.config.local_settings import new_layout

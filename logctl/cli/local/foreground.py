@@ -113,8 +113,8 @@ def run_ephemeral(port: int, settings: Sequence[str], log_format: str, until_eof
     scratch = ephemeral.Scratch.make()
     try:
         entries = ephemeral.entries(scratch, port, "logctl up --ephemeral") + given
-        leash = sys.stdin.fileno() if until_eof else None
-        run(entries, log_format=log_format, format_if_new=True, ready=_print_addresses, leash=leash)
+        parent_pipe = sys.stdin.fileno() if until_eof else None
+        run(entries, log_format=log_format, format_if_new=True, ready=_print_addresses, parent_pipe=parent_pipe)
     finally:
         scratch.remove()
 

@@ -158,7 +158,7 @@ def _start_members(
     save_layout(folder, layout)
     if sentence := chosen.taken_over(asked):
         note(sentence)
-    with leash(detach) as reading:
+    with parent_pipe(detach) as reading:
         with remembered_if_started(folder, chosen.options._replace(port=None)):
             patience_s = wait_s if detach else FOREGROUND_PATIENCE_S
             # The only voter serves again before the others are started: they copy from it.
@@ -220,7 +220,7 @@ def _grown(layout: ClusterLayout, count: int) -> ClusterLayout:
 
 
 @contextmanager
-def leash(detach: bool) -> Iterator[int | None]:
+def parent_pipe(detach: bool) -> Iterator[int | None]:
     """The reading end of a pipe that ends with this process; None when the nodes are to go on without it."""
     if detach:
         yield None
@@ -242,8 +242,8 @@ def prepare(starts: Sequence[NodeStart], cluster_id: str, users: Mapping[str, Se
 
 
 def bring_up(starts: Sequence[NodeStart], log_format: str, wait_s: float, reading: int | None) -> None:
-    """Start these nodes at once; none is ready before a majority is there. `reading`: of a leash. When one fails, all
-    are stopped; when time runs out, those in the background go on."""
+    """Start these nodes at once; none is ready before a majority is there. `reading`: of a parent pipe. When one fails,
+    all are stopped; when time runs out, those in the background go on."""
     from logctl.engine.process.lifecycle import start_detached
 
     begun = time.monotonic()
@@ -251,7 +251,7 @@ def bring_up(starts: Sequence[NodeStart], log_format: str, wait_s: float, readin
     patience = StartProgress()
     try:
         for one in starts:
-            started[one.node_id] = start_detached(one.settings, one.diary, log_format, leash=reading)
+            started[one.node_id] = start_detached(one.settings, one.diary, log_format, parent_pipe=reading)
         for one in starts:
             for entry in started[one.node_id].events(max(0.1, wait_s - (time.monotonic() - begun))):
                 patience.show(f"node {one.node_id}: {entry['message']}")

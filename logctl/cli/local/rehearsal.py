@@ -107,10 +107,10 @@ def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
     with _passing_folder() as folder:
         data = folder / NODES
         os.environ.update({**user_folders(folder), "LOGCTL_DATA": str(data)})
-        from logctl.cli.local.local_cluster import leash
+        from logctl.cli.local.local_cluster import parent_pipe
 
         try:
-            with leash(detach=False) as reading:
+            with parent_pipe(detach=False) as reading:
                 addresses = _start(data, seen, reading)
                 with open_session(ClusterTarget(addresses), session.timeout_s) as inner:
                     _create_topics(inner, seen)

@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
 import typer
 
-from logctl.cli.local.local_cluster import NodeStart, bring_up, leash, prepare, start_of, stay
+from logctl.cli.local.local_cluster import NodeStart, bring_up, parent_pipe, prepare, start_of, stay
 from logctl.cli.local.starting import StartChoice, check_format, given_settings
 from logctl.cli.local.up import Data, LogFormat, Settings
 from logctl.cli.shell.command import talking
@@ -116,7 +116,7 @@ def join_command(
         raise UsageError("--directory cannot be combined with --data", "give only one of the two options")
     else:
         one = _in_directory(directory.absolute(), asked, welcome, session)
-    with leash(detach) as reading:
+    with parent_pipe(detach) as reading:
         if one.node.is_running:
             note(f"node {one.node_id} is already running (process {one.node.pid})")
         else:

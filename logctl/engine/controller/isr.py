@@ -72,10 +72,12 @@ def _alter(
     )
     record = change(terms, topic, number, target)
     after = changed(partition, record) if record is not None else partition
-    return record, _told(number, broker_id, after)
+    return record, _partition_response(number, broker_id, after)
 
 
-def _told(number: int, broker_id: int, after: PartitionRegistration) -> AlterPartitionResponsePartitionData:
+def _partition_response(
+    number: int, broker_id: int, after: PartitionRegistration
+) -> AlterPartitionResponsePartitionData:
     """A reassignment that this change completes may replace the leader, which gets an error then."""
     if after.leader != broker_id:
         return AlterPartitionResponsePartitionData(partition_index=number, error_code=errors.NEW_LEADER_ELECTED)

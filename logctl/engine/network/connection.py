@@ -11,12 +11,12 @@ behind it is lost (None for an answer that is certain). At the end of the tick t
 - nothing to wait for: the answers leave;
 - `waits` (an acks=all append is not on disk yet): they are held under the ticket of the flush that is gathering, and
   whatever the connection answers later queues behind them (`held`);
-- the flush completes: `let_go` lets everything up to its ticket go.
+- the flush completes: `release_responses` lets everything up to its ticket go.
 
 A response that waits for other replicas is *delayed* (`broker/partitions/delayed_produce.py`) and keeps its place among
-the others; it is decided later than any flush, and `let_go` is called again then. So the responses of a connection are
-sent in the order of its requests, whatever each of them waits for. A connection with DELAYED_MAX delayed responses is
-muted until it has half as many.
+the others; it is decided later than any flush, and `release_responses` is called again then. So the responses of a
+connection are sent in the order of its requests, whatever each of them waits for. A connection with DELAYED_MAX delayed
+responses is muted until it has half as many.
 
 A request that is parked (a fetch waiting for data, a change waiting for its commit) mutes the connection: frames behind
 it stay unparsed until it is answered, as Apache does, so answers cannot overtake each other. A peer that does not take
@@ -439,7 +439,7 @@ class Connection:
             self.held.append(HeldResponses(ticket if waits else 0, parts, doubts))
         return waits
 
-    def let_go(self, ticket: int, lost: Lost | None) -> None:
+    def release_responses(self, ticket: int, lost: Lost | None) -> None:
         """The flush `ticket` is over, or a delayed response is decided. With `lost` some flush has failed."""
         held, out = self.held, list[Any]()
         while held:

@@ -127,7 +127,7 @@ class ConnectionQuotas:
         per_ip_max = math.inf if own and not limits.limits_loopback else limits.connections_per_ip_max
         if address.open >= limits.connections_of_ip_max.get(host, per_ip_max):
             return f"{address.open} connections are open from that address (max.connections.per.ip)"
-        if not own and (refusal := self._strain(address, now_ms)):
+        if not own and (refusal := self._check_creation_rate(address, now_ms)):
             return refusal
         address.open += 1
         for name in {listener, pool}:
@@ -151,7 +151,7 @@ class ConnectionQuotas:
             if not address.open and now_ms - address.refilled_ms > 1000:
                 del self._addresses[key]
 
-    def _strain(self, address: _Address, now_ms: int) -> str | None:
+    def _check_creation_rate(self, address: _Address, now_ms: int) -> str | None:
         rate = self.limits.creation_rate_per_ip
         refill = max(0, now_ms - address.refilled_ms) * rate / 1000
         address.tokens = min(float(rate), address.tokens + refill)

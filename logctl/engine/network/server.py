@@ -243,11 +243,11 @@ class Server:
                 return
             except OSError as problem:
                 if problem.errno in _OUT_OF_DESCRIPTORS:
-                    self._breathe(listening, listener, problem)
+                    self._on_accept_error(listening, listener, problem)
                 return
             self._admit(sock, address[0], address[1], listener)
 
-    def _breathe(self, listening: socket.socket, listener: str, problem: OSError) -> None:
+    def _on_accept_error(self, listening: socket.socket, listener: str, problem: OSError) -> None:
         """Out of descriptors: leave the peers in the backlog for a second instead of spinning."""
         self.say("limits", f"Cannot accept connections: {problem.strerror}. Raise the limit of open files (ulimit -n)")
         self._pause_accepting(listening, listener, 1000)
@@ -488,7 +488,7 @@ class Server:
         self._a_directory_is_closed()
         self._finished = max(self._finished, ticket)
         for connection in connections:
-            self._let_go(connection)
+            self._release_responses(connection)
 
     def _send_decided(self) -> None:
         """Send delayed responses that are complete, and the responses that were held behind them."""
@@ -497,12 +497,12 @@ class Server:
         decided.clear()
         for connection in connections:
             if connection is not None:
-                self._let_go(connection)
+                self._release_responses(connection)
 
-    def _let_go(self, connection: Connection) -> None:
+    def _release_responses(self, connection: Connection) -> None:
         if not connection.closed:
             try:
-                connection.let_go(self._finished, self._lost)
+                connection.release_responses(self._finished, self._lost)
             except Exception:
                 self.report_exception(f"Answering {connection.peer.host}:{connection.peer.port} failed")
                 connection.close()
@@ -552,7 +552,7 @@ class Server:
         self._sweeper = self.loop.call_later(_SWEEP_S, self._sweep_again)
         self.sweep()
 
-    def obey(self, limits: Limits) -> None:
+    def configure(self, limits: Limits) -> None:
         """Other limits hold from now on; connections that are open stay. The memory for frames keeps its size."""
         self.limits = self._quotas.limits = limits
 

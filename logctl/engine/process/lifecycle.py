@@ -51,24 +51,24 @@ def start_detached(
     log_format: str = "text",
     *,
     scratch: Scratch | None = None,
-    leash: int | None = None,
+    parent_pipe: int | None = None,
 ) -> Detached:
     """Start a node with these settings; its log is appended to the file `diary`.
 
-    With `scratch` it inherits that folder, and removes it after an orderly stop; with `leash`, the reading end of a
-    pipe, it stops when the other end is closed. The settings go through a pipe: a command line can be read by all users
-    of the machine, and settings may hold passwords.
+    With `scratch` it inherits that folder, and removes it after an orderly stop; with `parent_pipe`, the reading end of
+    a pipe, it stops when the other end is closed. The settings go through a pipe: a command line can be read by all
+    users of the machine, and settings may hold passwords.
     """
     reading, writing = os.pipe()
     settings, to_settings = os.pipe()
     command = [sys.executable, "-P", "-m", "logctl.engine", f"--announce={writing}", f"--log-format={log_format}"]
     command += [f"--diary={diary}", *([f"--scratch={scratch.as_argument()}"] if scratch else [])]
-    command += [f"--settings={settings}", *(["--leash=0"] if leash is not None else [])]
+    command += [f"--settings={settings}", *(["--parent-pipe=0"] if parent_pipe is not None else [])]
     try:
         with open(diary, "ab") as out:
             process = subprocess.Popen(
                 command,
-                stdin=subprocess.DEVNULL if leash is None else leash,
+                stdin=subprocess.DEVNULL if parent_pipe is None else parent_pipe,
                 stdout=out,
                 stderr=out,
                 start_new_session=True,

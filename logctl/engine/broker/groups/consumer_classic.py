@@ -69,7 +69,7 @@ class ClassicMembers:
         existing = group.static_member(request.group_instance_id)
         downgrades = existing is not None and self._migration.may_become_classic(group, existing)
         before = self._identify(result, group, request, member_id)
-        after = self._told(before, caller, request, told)
+        after = self._response(before, caller, request, told)
         changed = self._heartbeats.describe(result, group, caller, before, after, {})
         if not downgrades:
             self._division.divide(result, group)
@@ -96,7 +96,7 @@ class ClassicMembers:
             else self._heartbeats.succeed(result, group, existing, member_id)
         )
 
-    def _told(
+    def _response(
         self,
         member: ConsumerGroupMember,
         caller: RequestContext,

@@ -103,7 +103,7 @@ class Heartbeats:
         self.check_room(group, request.member_id)
         found = self._division.check_regex(group, request.subscribed_topic_regex or "", caller.shows_topic)
         before = self._identify(result, group, request)
-        after = self._told(before, caller, request)
+        after = self._response(before, caller, request)
         owned = _owned(request)
         changed = self.describe(result, group, caller, before, after, found)
         self._division.divide(result, group)
@@ -210,7 +210,7 @@ class Heartbeats:
 
     # What it says.
 
-    def _told(
+    def _response(
         self, member: ConsumerGroupMember, caller: RequestContext, request: ConsumerGroupHeartbeatRequest
     ) -> ConsumerGroupMember:
         names = request.subscribed_topic_names

@@ -240,7 +240,7 @@ class GroupCoordinator:
             self._check_writes(coordinator)
         self._load(now_ms)
         for timer in self._timers.due(now_ms):
-            self._ring(timer, now_ms)
+            self._on_timer(timer, now_ms)
         self._keep_house(now_ms)
 
     def _load(self, now_ms: int) -> None:
@@ -259,7 +259,7 @@ class GroupCoordinator:
                 if not coordinator.loading:
                     del self._loading[partition]
 
-    def _ring(self, timer: Timer, now_ms: int) -> None:
+    def _on_timer(self, timer: Timer, now_ms: int) -> None:
         """A deadline of a group has come. Timers of groups that were unloaded meanwhile mean nothing."""
         group: Any = timer.arguments[0]
         coordinator = self._coordinators.get(partition_for(group.group_id, self.partition_count))

@@ -64,7 +64,7 @@ class _Release(DelayedOperation):
         return self._coordinator.release()
 
     def give_up(self, now_ms: int) -> None:
-        self._coordinator.lose_patience(now_ms)
+        self._coordinator.on_timeout(now_ms)
 
 
 class CoordinatorPartition:
@@ -230,7 +230,7 @@ class CoordinatorPartition:
         self._parked = None
         return True
 
-    def lose_patience(self, now_ms: int) -> None:
+    def on_timeout(self, now_ms: int) -> None:
         """The disk takes too long: requests whose time is up get an error, though their records may be kept."""
         self._parked = None
         while self._due and self._due[0].deadline_ms <= now_ms:

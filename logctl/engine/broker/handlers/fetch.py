@@ -223,14 +223,14 @@ class Fetching:
         else:
             wanted.watch(session, replica)
             if replica.has_nothing_for(asked.fetch_offset, asked.last_fetched_epoch):
-                return self._told_by_outline(replica, wanted)
+                return self._data_from_outline(replica, wanted)
             if replica.outline is not None and replica.has_less_for(asked.fetch_offset, asked.last_fetched_epoch):
                 parting = EpochEndOffset(replica.outline.last_epoch, replica.outline.end_offset)
                 return PartitionData(asked.partition, diverging_epoch=parting, aborted_transactions=None, records=b"")
         if asked.last_fetched_epoch >= 0:
             diverging = _diverging(replica, asked.last_fetched_epoch, asked.fetch_offset)
             if diverging is not None:
-                return _told(replica, asked.partition, replica.last_stable_offset, None, None, diverging)
+                return _partition_data(replica, asked.partition, replica.last_stable_offset, None, None, diverging)
         if self.follower != _NOT_A_REPLICA:
             return self._read_to_copy(wanted, replica)
         return self._read_to_consume(asked, replica)
@@ -242,13 +242,13 @@ class Fetching:
         nearer = nearest(self.broker, self.request, replica, asked.fetch_offset)
         found = self._batches(asked, replica, up_to) if nearer is None else None
         if found is None:
-            told = _told(replica, asked.partition, stable, [] if committed else None, None)
+            told = _partition_data(replica, asked.partition, stable, [] if committed else None, None)
             if nearer is not None:
                 told.preferred_read_replica, self._urgent = nearer, True
             return told
         aborted = _aborted(replica, asked.fetch_offset, up_to) if committed else None
         self._bytes += found.length
-        return _told(replica, asked.partition, stable, aborted, found)
+        return _partition_data(replica, asked.partition, stable, aborted, found)
 
     def _read_to_copy(self, wanted: CachedPartition, replica: Replica) -> PartitionData:
         asked, up_to = wanted.asked, replica.log.written_end
@@ -260,14 +260,14 @@ class Fetching:
             self._urgent = True
         stable = replica.last_stable_offset
         if found is None or self._is_held_back(replica, found.length):
-            told = _told(replica, asked.partition, stable, None, None)
+            told = _partition_data(replica, asked.partition, stable, None, None)
             session = self._context.session
             if session is not None and asked.fetch_offset >= up_to and self._knows(wanted, told, replica):
                 session.rest(wanted)
             return told
         self._bytes += found.length
         self._full += 1
-        return _told(replica, asked.partition, stable, None, found)
+        return _partition_data(replica, asked.partition, stable, None, found)
 
     def _batches(self, asked: FetchPartition, replica: Replica, up_to: int) -> FileRange | None:
         room = min(asked.partition_max_bytes, max(0, self._max_bytes - self._bytes))
@@ -283,7 +283,7 @@ class Fetching:
         if replica.leader_high_watermark < 0 and asked.fetch_offset > replica.high_watermark:
             raise WireError(errors.OFFSET_NOT_AVAILABLE)
 
-    def _told_by_outline(self, replica: Replica, wanted: CachedPartition) -> PartitionData:
+    def _data_from_outline(self, replica: Replica, wanted: CachedPartition) -> PartitionData:
         """Nothing new, of a log that need not be opened to know that."""
         assert replica.outline is not None
         start_offset, end_offset, _ = replica.outline
@@ -392,7 +392,7 @@ _NO_LEADER: Final = LeaderIdAndEpoch()
 _NO_SNAPSHOT: Final = SnapshotId()
 
 
-def _told(
+def _partition_data(
     replica: Replica,
     partition: int,
     stable: int,

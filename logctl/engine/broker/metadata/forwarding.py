@@ -90,7 +90,7 @@ class Forwarding:
             self._transport.ask(leader, "forward", envelope, lambda response: self._opened(pending, response))
             return
         self._transport.ask(
-            leader, "forward", request.body, lambda response: self._told(pending, response), request.version
+            leader, "forward", request.body, lambda response: self._on_response(pending, response), request.version
         )
 
     def _opened(self, pending: _Pending, envelope: Any) -> None:
@@ -98,11 +98,11 @@ class Forwarding:
             self._later(pending)
             return
         try:
-            self._told(pending, response_in(pending.request, envelope))
+            self._on_response(pending, response_in(pending.request, envelope))
         except WireError as error:
             self._refuse(pending.request, error)
 
-    def _told(self, pending: _Pending, response: Any) -> None:
+    def _on_response(self, pending: _Pending, response: Any) -> None:
         if response is None or says_not_controller(response):
             self._later(pending)
         else:

@@ -82,7 +82,7 @@ class VoterChanges:
             raise WireError(errors.DUPLICATE_VOTER, f"Node {voter.node_id} is already a voter{_from(known)}")
         if voter.node_id < 0 or voter.directory_id == ANY_DIRECTORY:
             raise WireError(errors.INVALID_REQUEST, "A voter needs a node id and a directory id")
-        at = self._door_of(voter)
+        at = self._endpoint_of(voter)
         self._asking = True
         self._addresses.candidate = at
         raft = self._metadata.raft
@@ -130,7 +130,7 @@ class VoterChanges:
             raise WireError(code, f"The current leader epoch is {raft.epoch}")
         if not raft.voter_set.has(voter.node_id, voter.directory_id):
             raise WireError(errors.VOTER_NOT_FOUND, f"Node {voter.node_id} is not a voter")
-        self._door_of(voter)
+        self._endpoint_of(voter)
         if not voter.lowest <= metadata.voters.newest.kraft_version <= voter.highest:
             raise WireError(
                 errors.INVALID_REQUEST, f"Node {voter.node_id} does not support the cluster's kraft.version"
@@ -157,7 +157,7 @@ class VoterChanges:
             done(None)
             return
         self._check(None)
-        voters = self._all_told(level)
+        voters = self._reported_voters(level)
         if validate_only:
             done(None)
         else:
@@ -189,7 +189,7 @@ class VoterChanges:
                 "The voters of this cluster are fixed by the nodes' settings: raise kraft.version to 1 first",
             )
 
-    def _door_of(self, voter: VoterNode) -> VoterEndpoint:
+    def _endpoint_of(self, voter: VoterNode) -> VoterEndpoint:
         names = [one.name for one in self._addresses.own]
         found = next((one for one in voter.addresses if one.name in names), None)
         if found is None:
@@ -224,7 +224,7 @@ class VoterChanges:
             self._told_epoch, self._told = self._metadata.epoch, {}
         self._told[voter.node_id] = voter
 
-    def _all_told(self, level: int) -> VoterSet:
+    def _reported_voters(self, level: int) -> VoterSet:
         raft = self._metadata.raft
         self._note(VoterNode(raft.node_id, raft.directory_id, self._addresses.own, 0, NEWEST_KRAFT_VERSION))
         silent = [voter for voter in raft.voters if voter not in self._told]

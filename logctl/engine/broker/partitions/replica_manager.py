@@ -94,7 +94,7 @@ class ReplicaManager:
         self.is_started = False
         self._retention_due_ms = 0
         self._checkpoint_due_ms = 0
-        self.obey(rules)
+        self.configure(rules)
 
     def __len__(self) -> int:
         return len(self._by_name)
@@ -199,7 +199,7 @@ class ReplicaManager:
         rules = self._rules
         return log_config(image, topic, self._node_id, rules.server_values, rules.producer_id_expiration_ms)
 
-    def obey(self, rules: LogSettings) -> None:
+    def configure(self, rules: LogSettings) -> None:
         """The node's settings have changed; logs take theirs with the change of the image that follows."""
         self._rules = rules
         self._openings.forget_configs()
@@ -271,7 +271,7 @@ class ReplicaManager:
             return
         self._adopt(location, partition)
         if is_lost or (replica.awake and self.losses.is_cut(place, partition, directory, replica.log.written_end)):
-            self._tell_loss(location)
+            self._report_loss(location)
         elif replica.awake:
             self._lower_checkpoints(location)
         if found is None and not replica.awake:
@@ -293,7 +293,7 @@ class ReplicaManager:
             if not directory.failed:
                 self._or_say(directory.save_corrections)
 
-    def _tell_loss(self, location: ReplicaLocation) -> None:
+    def _report_loss(self, location: ReplicaLocation) -> None:
         key = location.replica.topic_id, location.replica.partition
         self.losses.add(key)
         self.unreported[key] = LOST_DIRECTORY

@@ -46,7 +46,7 @@ class QuotaTable(Generic[Usage]):
         self._known: dict[tuple[str, str | None], Usage | None] = {}
         self._tidy_at = _TIDY_FROM
 
-    def obey(self, quotas: Quotas) -> bool:
+    def configure(self, quotas: Quotas) -> bool:
         """These quotas hold from now on; whether any client has this limit."""
         self._quotas = {normalized(entity): limits for entity, limits in quotas.items() if self.key in limits}
         self._known.clear()
@@ -114,13 +114,13 @@ class ClientQuotas:
         self.connections: QuotaTable[QuotaUsage] | None = None
         self.time_pause_max_ms = window[1]
 
-    def obey(self, quotas: Quotas) -> None:
+    def configure(self, quotas: Quotas) -> None:
         """The quotas of the cluster have changed."""
-        self.produce = self._produce if self._produce.obey(quotas) else None
-        self.fetch = self._fetch if self._fetch.obey(quotas) else None
-        self.time = self._time if self._time.obey(quotas) else None
-        self.mutations = self._mutations if self._mutations.obey(quotas) else None
-        self.connections = self._connections if self._connections.obey(quotas) else None
+        self.produce = self._produce if self._produce.configure(quotas) else None
+        self.fetch = self._fetch if self._fetch.configure(quotas) else None
+        self.time = self._time if self._time.configure(quotas) else None
+        self.mutations = self._mutations if self._mutations.configure(quotas) else None
+        self.connections = self._connections if self._connections.configure(quotas) else None
 
     def used(self, names: Names) -> Iterator[tuple[str, QuotaUsage]]:
         """The limits of which a client or an address has used something."""

@@ -38,7 +38,7 @@ class AssignmentsManager:
     def _send(self, chosen: Chosen) -> None:
         self._asking = True
 
-        def told(response: Any) -> None:
+        def on_response(response: Any) -> None:
             self._asking = False
             if response is None or response.error_code:
                 self._broker.replicas.unreported = chosen | self._broker.replicas.unreported
@@ -46,4 +46,4 @@ class AssignmentsManager:
 
         registered = self._broker.metadata.image.brokers.get(self._broker.node_id)
         epoch = registered.epoch if registered is not None else -1
-        self._broker.ask_controller(assignment(self._broker.node_id, epoch, chosen), told)
+        self._broker.ask_controller(assignment(self._broker.node_id, epoch, chosen), on_response)

@@ -302,7 +302,7 @@ class Fetcher:
         )
         self._newcomers = self._hastened = False
         self._on_its_way = mark = object()
-        self._node.ask(self.leader_id, request, lambda response: self._told(mark, response))
+        self._node.ask(self.leader_id, request, lambda response: self._on_response(mark, response))
 
     def _topic(self, topic_id: bytes, partitions: list[int], questions: dict[Key, FetchPosition]) -> FetchTopic:
         asked = []
@@ -334,7 +334,7 @@ class Fetcher:
 
     # ---- responses ----
 
-    def _told(self, mark: object, response: Any) -> None:
+    def _on_response(self, mark: object, response: Any) -> None:
         if self._on_its_way is not mark:
             return
         self._on_its_way = None
@@ -373,7 +373,7 @@ class Fetcher:
             if len(self._cut) >= _MOST_CUTS and not told.records:
                 return
             self._asked[key] = asked
-            self._obey(copied, told, now_ms)
+            self._apply_partition_data(copied, told, now_ms)
         except DiskFault as fault:
             self._node.disk_failed(copied.replica, fault)
         except WireError as error:
@@ -383,17 +383,17 @@ class Fetcher:
             )
             self._pause_one(copied, now_ms)
 
-    def _obey(self, copied: PartitionFetchState, told: Any, now_ms: int) -> None:
+    def _apply_partition_data(self, copied: PartitionFetchState, told: Any, now_ms: int) -> None:
         replica = copied.replica
         if told.error_code == errors.OFFSET_OUT_OF_RANGE and told.log_start_offset > replica.log.end_offset:
-            self._begin_anew(replica, told.log_start_offset, now_ms)
+            self._restart_at(replica, told.log_start_offset, now_ms)
         elif told.error_code:
             if told.error_code == errors.TOPIC_AUTHORIZATION_FAILED and not self._refusal_is_logged:
                 self._refusal_is_logged = True
                 self._node.say(f"Broker {self.leader_id} refuses this follower, whose principal needs CLUSTER_ACTION")
             self._pause_one(copied, now_ms)
         elif told.diverging_epoch.epoch >= 0 or told.diverging_epoch.end_offset >= 0:
-            self._part(copied, told.diverging_epoch)
+            self._truncate_diverged(copied, told.diverging_epoch)
         else:
             copied.go_on()
             if told.records:
@@ -422,7 +422,7 @@ class Fetcher:
             replica.copy(batches, now_ms)
         self._unflushed[replica] = None
 
-    def _part(self, copied: PartitionFetchState, parting: Any) -> None:
+    def _truncate_diverged(self, copied: PartitionFetchState, parting: Any) -> None:
         replica = copied.replica
         log = replica.log
         own_end = log.end_offset_for_epoch(parting.epoch)[1]
@@ -440,7 +440,7 @@ class Fetcher:
             name = f"{replica.topic}-{replica.partition}"
             self._node.say(f"{name} is truncated from offset {end} to {offset}, where leader {self.leader_id} diverges")
 
-    def _begin_anew(self, replica: Replica, offset: int, now_ms: int) -> None:
+    def _restart_at(self, replica: Replica, offset: int, now_ms: int) -> None:
         replica.begin_anew(offset, now_ms)
         self._cut.append(replica)
         name = f"{replica.topic}-{replica.partition}"
