@@ -83,7 +83,7 @@ class Node:
         try:
             self._addresses = runner.start(self._port, self._settings, self._timeout_s)
         except BaseException as failure:
-            log = runner.diary
+            log = runner.node_log
             runner.stop(self._timeout_s)
             if isinstance(failure, LogctlError):
                 raise _with_log("the node did not start", failure, log) from None
@@ -99,7 +99,7 @@ class Node:
             return
         assert self._end is not None
         self._end.detach()
-        self._last_log = runner.diary
+        self._last_log = runner.node_log
         runner.stop(self._timeout_s)
 
     def __enter__(self) -> Node:
@@ -125,9 +125,14 @@ class Node:
         return ",".join(self._addresses)
 
     @property
+    def node_log(self) -> str:
+        """The text of the node's log; still available after the node has stopped."""
+        return self._last_log if self._runner is None else self._runner.node_log
+
+    @property
     def diary(self) -> str:
-        """The node's log; after its end, up to the end."""
-        return self._last_log if self._runner is None else self._runner.diary
+        """The earlier name of `node_log`."""
+        return self.node_log
 
     def create_topic(
         self, name: str | None = None, *, partitions: int = 1, configs: Mapping[str, object] | None = None
@@ -170,7 +175,7 @@ class Node:
             with Client(parse_addresses(self.bootstrap_servers), "logctl-embedded") as client:
                 yield Cluster(client), Deadline(self._timeout_s)
         except Unreachable as failure:
-            raise _with_log("the node does not answer", failure, self.diary) from None
+            raise _with_log("the node does not answer", failure, self.node_log) from None
 
 
 def _delete_topics(cluster: Cluster, deadline: Deadline, names: list[str]) -> None:
@@ -226,7 +231,7 @@ class _Runner(Protocol):
     """The process or thread of a node. `stop` may be called after a failed `start`, and leaves nothing behind."""
 
     @property
-    def diary(self) -> str: ...
+    def node_log(self) -> str: ...
 
     def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]: ...
 
@@ -253,7 +258,7 @@ def _prepared(port: int, settings: Mapping[str, str]) -> tuple[Scratch, list[Con
 
 def _read(scratch: Scratch | None) -> str:
     try:
-        return scratch.diary.read_text(encoding="utf-8") if scratch is not None else ""
+        return scratch.log_file.read_text(encoding="utf-8") if scratch is not None else ""
     except OSError:
         return ""
 
@@ -267,7 +272,7 @@ class _Process:
         self._parent_pipe = -1
 
     @property
-    def diary(self) -> str:
+    def node_log(self) -> str:
         return _read(self._scratch)
 
     def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]:
@@ -277,7 +282,7 @@ class _Process:
         self._scratch, entries = _prepared(port, settings)
         end, self._parent_pipe = os.pipe()
         try:
-            self._process = start_detached(entries, self._scratch.diary, scratch=self._scratch, parent_pipe=end)
+            self._process = start_detached(entries, self._scratch.log_file, scratch=self._scratch, parent_pipe=end)
         finally:
             os.close(end)
         for _ in self._process.events(timeout_s):
@@ -310,7 +315,7 @@ class _Thread:
         self._failure: BaseException | None = None
 
     @property
-    def diary(self) -> str:
+    def node_log(self) -> str:
         return _read(self._scratch)
 
     def start(self, port: int, settings: Mapping[str, str], timeout_s: float) -> list[str]:
@@ -333,8 +338,8 @@ class _Thread:
         from logctl.engine.process.node_log import NodeLog
 
         assert self._scratch is not None
-        with open(self._scratch.diary, "a", encoding="utf-8") as out:
-            engine = self._engine = Engine(settings, NodeLog(out), str(self._scratch.diary))
+        with open(self._scratch.log_file, "a", encoding="utf-8") as out:
+            engine = self._engine = Engine(settings, NodeLog(out), str(self._scratch.log_file))
             engine.on_ready.append(self._set_ready)
             try:
                 engine.start(format_if_new=True)

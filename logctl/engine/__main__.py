@@ -1,6 +1,6 @@
 """A node in the background: what `lifecycle.start_detached` runs.
 
-    python -m logctl.engine --announce=FD --settings=FD --diary=FILE --log-format=text
+    python -m logctl.engine --announce=FD --settings=FD --node-log=FILE --log-format=text
         [--scratch=FD:DIR] [--parent-pipe=FD]
 
 Its settings are read from a pipe, as JSON: lists of name, value and place. Until it is ready the node also writes its
@@ -31,8 +31,8 @@ class Announcer:
     def __init__(self, descriptor: int) -> None:
         self._descriptor: int | None = descriptor
 
-    def entry(self, kind: str, sentence: str) -> None:
-        self.send(kind=kind, message=sentence)
+    def entry(self, kind: str, message: str) -> None:
+        self.send(kind=kind, message=message)
         if kind in ("ready", "failed"):
             self.close()
 
@@ -62,19 +62,19 @@ def main(arguments: list[str]) -> int:
     with open(int(flags["settings"]), encoding="utf-8") as pipe:
         entries = [ConfigFileEntry(*one) for one in json.load(pipe)]
     announcer = Announcer(int(flags["announce"]))
-    diary = NodeLog(sys.stderr, flags["log-format"])
-    diary.listeners.append(announcer.entry)
+    node_log = NodeLog(sys.stderr, flags["log-format"])
+    node_log.listeners.append(announcer.entry)
     scratch = _scratch(flags.get("scratch"))
     try:
         from logctl.engine.node import run
 
         parent_pipe = int(flags["parent-pipe"]) if "parent-pipe" in flags else None
-        run(entries, diary=diary, diary_path=flags["diary"], format_if_new=True, parent_pipe=parent_pipe)
+        run(entries, node_log=node_log, node_log_path=flags["node-log"], format_if_new=True, parent_pipe=parent_pipe)
         if scratch is not None:
             scratch.remove()
     except LogctlError as error:
         announcer.send(kind="failed", error=type(error).__name__, message=error.message, hint=error.hint)
-        diary.say("failed", f"{error.message}. {error.hint}".strip())
+        node_log.log_event("failed", f"{error.message}. {error.hint}".strip())
         return 1
     return 0
 

@@ -49,7 +49,7 @@ from logctl.wire.errors import WireError
 from logctl.wire.messages.broker_registration import BrokerRegistrationRequest, Feature
 from logctl.wire.messages.broker_registration import Listener as Endpoint
 
-Say = Callable[[str, str], None]
+LogEvent = Callable[[str, str], None]
 _AUTO_JOIN: Final = "controller.quorum.auto.join.enable"
 
 
@@ -63,7 +63,7 @@ class NodeComponents:
         paths: Sequence[str],
         identities: Sequence[Identity],
         *,
-        say: Say,
+        log_event: LogEvent,
         new_uuid: Callable[[], bytes],
         clock: Callable[[], int],
         jitter: Callable[[int], int] = lambda limit: 0,
@@ -71,7 +71,7 @@ class NodeComponents:
         """Reads the metadata log. Raises OperationFailed when it cannot be used, DiskFault."""
         self.settings = settings
         self.cluster_id = identities[0].cluster_id
-        self._say = say
+        self._log_event = log_event
         self._new_uuid = new_uuid
         self._clock = clock
         self._jitter = jitter
@@ -100,7 +100,7 @@ class NodeComponents:
             log_rules(settings),
             appends=self.appends,
             waiting=waiting,
-            say=say,
+            log_event=log_event,
             new_id=new_uuid,
         )
         self.broker = Broker(
@@ -112,7 +112,7 @@ class NodeComponents:
             appends=self.appends,
             waiting=waiting,
             sessions=FetchSessions(settings.integer("max.incremental.fetch.session.cache.slots"), self._session_id),
-            say=say,
+            log_event=log_event,
         )
 
     @property
@@ -183,7 +183,7 @@ class NodeComponents:
             transport,
             clock=self._clock,
             reply=broker.reply,
-            say=self._say,
+            log_event=self._log_event,
             addresses=self.addresses,
             on_fatal=on_fatal,
         )
@@ -192,7 +192,7 @@ class NodeComponents:
         registration = self._registration(advertised)
         broker.lifecycle = broker.components.add(self._lifecycle(registration, on_unfenced, on_fatal), exchanges=True)
         broker.voter_changes = broker.components.add(
-            VoterChanges(metadata, self.addresses, transport, self.cluster_id, self._say), exchanges=True
+            VoterChanges(metadata, self.addresses, transport, self.cluster_id, self._log_event), exchanges=True
         )
         broker.voter_registration = broker.components.add(self._voter_registration(), exchanges=True)
         if not self.is_clustered:
@@ -223,7 +223,7 @@ class NodeComponents:
             open_logs=self._open_logs,
             on_unfenced=on_unfenced,
             on_fatal=on_fatal,
-            say=self._say,
+            log_event=self._log_event,
             offline_dirs=lambda: [one.directory_id for one in self.directories if one.failed],
             cordoned_dirs=lambda: [one.directory_id for one in self.directories if one.cordoned],
             is_ready=lambda: self.replicas.losses.are_known(self.metadata.image),
@@ -240,7 +240,7 @@ class NodeComponents:
             is_broker=self.settings.is_broker,
             is_serving=lambda: broker.lifecycle.stage is Stage.SERVING,
             new_id=self._new_uuid,
-            say=self._say,
+            log_event=self._log_event,
         )
 
     def _open_logs(self) -> Iterator[None]:
@@ -270,23 +270,25 @@ class NodeComponents:
         self._close_metadata()
         for directory in self.directories:
             if not directory.failed:
-                self._or_say(partial(directory.mark_clean, registered.epoch if registered else -1), directory)
+                self._run_logging_faults(
+                    partial(directory.mark_clean, registered.epoch if registered else -1), directory
+                )
 
     def _close_metadata(self) -> None:
         home = self.directories[0]
         if home.failed:
             self.metadata.close(clean=False)
         else:
-            self._or_say(self.metadata.close, home)
+            self._run_logging_faults(self.metadata.close, home)
         self.log_notes()
 
-    def _or_say(self, work: Callable[[], None], directory: LogDir) -> None:
+    def _run_logging_faults(self, work: Callable[[], None], directory: LogDir) -> None:
         """Do it; when the disk fails, the directory is not marked clean, and the node's log says why."""
         try:
             work()
         except DiskFault as fault:
             directory.failed = True
-            self._say("disk", f"{fault.message}. {directory.path} will be recovered at the next start")
+            self._log_event("disk", f"{fault.message}. {directory.path} will be recovered at the next start")
 
     def _shut_down_broker(self) -> None:
         """Record the controlled shutdown. Where that fails, closing the metadata log reports the fault of its disk."""
@@ -296,12 +298,12 @@ class NodeComponents:
                 lambda controller: stop_broker(controller, self.settings.node_id), lambda decision: None
             )
         except WireError as error:
-            self._say("metadata", f"The controlled shutdown could not be recorded: {error.message}")
+            self._log_event("metadata", f"The controlled shutdown could not be recorded: {error.message}")
 
     def log_notes(self) -> None:
         """Move the notes of the metadata log to the node's log."""
         for note in self.metadata.notes:
-            self._say("metadata", note)
+            self._log_event("metadata", note)
         self.metadata.notes.clear()
 
     def _mark_dirty(self, log: Log) -> None:
@@ -322,16 +324,16 @@ class NodeComponents:
         if self.settings.is_broker:
             self.replicas.apply(delta, now_ms)
             self.broker.groups.apply(delta, self.metadata.applied_offset, now_ms)
-        for sentence in news(delta, self.settings.described()):
-            self._say("settings", sentence)
+        for message in news(delta, self.settings.described()):
+            self._log_event("settings", message)
 
     def _take_dynamic_settings(self, image: Image) -> None:
         """Apply the dynamic configs of this broker and of all brokers."""
         told = self.settings.unfit
         self.settings.overlay(dynamic_settings.overlay_of(image, self.settings.node_id))
-        for name, sentence in self.settings.unfit.items():
+        for name, message in self.settings.unfit.items():
             if name not in told:
-                self._say("settings", f"Ignoring a setting stored in the cluster: {sentence}")
+                self._log_event("settings", f"Ignoring a setting stored in the cluster: {message}")
         self.replicas.configure(log_rules(self.settings))
         self.broker.cleaner.settings = cleaner_rules(self.settings)
         for listener in self.settings_listeners:

@@ -73,15 +73,15 @@ def run(
     *,
     log_format: str = "text",
     format_if_new: bool = False,
-    diary: NodeLog | None = None,
-    diary_path: str | None = None,
+    node_log: NodeLog | None = None,
+    node_log_path: str | None = None,
     ready: Callable[[list[str]], None] | None = None,
     parent_pipe: int | None = None,
 ) -> None:
     """Run a node until it is stopped, or until the descriptor `parent_pipe` is at its end, because the process at its
     other end has ended. `ready` is called with the addresses. Raises LogctlError when the node cannot start."""
     settings = Settings.of(entries)
-    node = NodeProcess(settings, diary or NodeLog(sys.stderr, log_format), diary_path)
+    node = NodeProcess(settings, node_log or NodeLog(sys.stderr, log_format), node_log_path)
     if ready is not None:
         node.on_ready.append(ready)
     try:
@@ -105,7 +105,7 @@ def format_node(
     """Prepare the log directories that the settings name; sentences about what was done. `controllers`: see
     `LogDirSetup.prepare`. `users`: passwords that a new cluster begins with. Raises LogctlError."""
     settings = Settings.of(entries)
-    folders = LogDirSetup(settings, RealDisk(), lambda kind, sentence: None)
+    folders = LogDirSetup(settings, RealDisk(), lambda kind, message: None)
     try:
         folders.lock()
         done = folders.prepare(cluster_id, new_uuid, wall_ms(), controllers, first_users(users or {}))
@@ -117,14 +117,14 @@ def format_node(
 class NodeProcess:
     """One node from start to stop, in the order of its methods."""
 
-    def __init__(self, settings: Settings, diary: NodeLog, diary_path: str | None = None) -> None:
+    def __init__(self, settings: Settings, node_log: NodeLog, node_log_path: str | None = None) -> None:
         self.settings = settings
         self.on_ready: list[Callable[[list[str]], None]] = []
         """Called with the addresses when the first request can be answered."""
-        self._diary_path = diary_path
-        self._say = diary.say
+        self._node_log_path = node_log_path
+        self._log_event = node_log.log_event
         self._disk = NodeDisk()
-        self._folders = LogDirSetup(settings, self._disk, self._say)
+        self._folders = LogDirSetup(settings, self._disk, self._log_event)
         self._loop = TickLoop()
         self._parts: NodeComponents
         self._server: Server
@@ -145,25 +145,25 @@ class NodeProcess:
         secured = _secured_listeners(self.settings)
         self._folders.lock()
         if format_if_new and self._folders.are_new:
-            for sentence in self._folders.prepare(None, new_uuid, wall_ms()):
-                self._say("start", sentence)
+            for message in self._folders.prepare(None, new_uuid, wall_ms()):
+                self._log_event("start", message)
         identities = self._folders.identities()
         cluster_id = identities[0].cluster_id
-        self._say("start", f"Node {self.settings.node_id} of cluster {cluster_id} starts, process {os.getpid()}")
+        self._log_event("start", f"Node {self.settings.node_id} of cluster {cluster_id} starts, process {os.getpid()}")
         for remark in (*self.settings.repeated, *self.settings.remarks):
-            self._say("settings", remark)
+            self._log_event("settings", remark)
         self._describe(cluster_id, "starting", [])
         self._parts = NodeComponents(
             self.settings,
             self._disk,
             self._folders.paths,
             identities,
-            say=self._say,
+            log_event=self._log_event,
             new_uuid=new_uuid,
             clock=wall_ms,
             jitter=randrange,
         )
-        self._server = Server(self._parts.broker, limits_of(self.settings), self._say)
+        self._server = Server(self._parts.broker, limits_of(self.settings), self._log_event)
         self._server.secured = secured
         self._parts.check_listeners()
         bound = self._listen()
@@ -176,7 +176,7 @@ class NodeProcess:
             if self._description is not None and self._description.state == "starting":
                 self._server.admit_clients()
                 self._describe(cluster_id, "running", self._for_clients(bound))
-                self._loop.call_soon(self._say_ready, begun)
+                self._loop.call_soon(self._log_ready, begun)
                 if self._parts.is_clustered:
                     self._look_over_aside()
 
@@ -192,7 +192,7 @@ class NodeProcess:
         parts = self._parts
         if parts.is_clustered:
             is_only_voter = parts.metadata.raft.is_alone
-            self._access = PeerAccess(self.settings, parts.addresses, self._say, is_only_voter=is_only_voter)
+            self._access = PeerAccess(self.settings, parts.addresses, self._log_event, is_only_voter=is_only_voter)
             self._access.check_upgrade(parts.metadata.stored_image)
         return Peers(
             self._loop,
@@ -200,14 +200,14 @@ class NodeProcess:
             client_id=f"node-{self.settings.node_id}",
             timeout_ms=self.settings.integer("controller.quorum.request.timeout.ms"),
             on_response=self._server.tick_soon,
-            say=self._say,
+            log_event=self._log_event,
         )
 
     def _watch_listeners(self, secured: dict[str, SecuredListener]) -> None:
         """Load certificates and settings of listeners anew when they have changed."""
         from logctl.engine.listeners.reload import ListenerReload
 
-        reload = ListenerReload(self.settings, secured, self._say, lambda: not self._parts.broker.is_alone)
+        reload = ListenerReload(self.settings, secured, self._log_event, lambda: not self._parts.broker.is_alone)
         self._parts.broker.check_listeners = reload.check
         # Other nodes may trust only the stores that were set at run time, so these cannot wait for the quorum.
         stored = self._parts.metadata.stored_image.broker_configs(self.settings.node_id)
@@ -220,7 +220,9 @@ class NodeProcess:
                 try:
                     self._access.load()
                 except UsageError as error:
-                    self._say("peers", f"Connections to other nodes keep their previous settings: {error.message}")
+                    self._log_event(
+                        "peers", f"Connections to other nodes keep their previous settings: {error.message}"
+                    )
 
         def look_again() -> None:
             look()
@@ -242,7 +244,7 @@ class NodeProcess:
 
     def _give_up(self, reason: str) -> None:
         self._fatal_reason = reason
-        self._say("stop", reason)
+        self._log_event("stop", reason)
         self._stop_because("this node cannot take part in the cluster")
 
     def _listen(self) -> list[ListenerAddress]:
@@ -251,7 +253,7 @@ class NodeProcess:
         controllers = settings.controller_listeners if self._parts.is_clustered else None
         if controllers is None:
             for name in settings.items("controller.listener.names"):
-                self._say("settings", f"listener {name} is not opened: the quorum has no other member")
+                self._log_event("settings", f"listener {name} is not opened: the quorum has no other member")
         try:
             bound = self._server.start(self._loop, wanted, controllers)
         except UsageError as error:
@@ -303,15 +305,15 @@ class NodeProcess:
         self._reader = Thread(target=read, name="look-over", daemon=True)
         self._reader.start()
 
-    def _say_ready(self, begun: float) -> None:
+    def _log_ready(self, begun: float) -> None:
         assert self._description is not None
         addresses = self._description.addresses
         took_ms = int((time.monotonic() - begun) * 1000)
         server = "" if addresses[0].endswith(":9092") else f" -b {addresses[0]}"
-        sentence = f"Ready at {' and '.join(addresses)} after {took_ms} ms"
+        message = f"Ready at {' and '.join(addresses)} after {took_ms} ms"
         if self.settings.is_broker and self.settings.listeners[0].protocol == "PLAINTEXT":
-            sentence += f"; next: logctl topic create NAME{server}"
-        self._say("ready", sentence)
+            message += f"; next: logctl topic create NAME{server}"
+        self._log_event("ready", message)
         for listener in self.on_ready:
             listener(addresses)
 
@@ -326,7 +328,7 @@ class NodeProcess:
             roles=sorted(self.settings.items("process.roles")) or ["broker", "controller"],
             log_dirs=self._folders.paths,
             started_ms=wall_ms(),
-            diary=self._diary_path,
+            diary=self._node_log_path,
         )
         local_nodes.publish(self._description)
 
@@ -368,7 +370,7 @@ class NodeProcess:
             return
         self._signalled_s = now_s
         if self._stopping is not None:
-            self._say("stop", f"{number.name} again: ending at once")
+            self._log_event("stop", f"{number.name} again: ending at once")
             signal.signal(number, signal.SIG_DFL)
             os.kill(os.getpid(), number)
             return
@@ -380,7 +382,7 @@ class NodeProcess:
                 self._description = replace(self._description, state="stopping")
                 with suppress(OSError):  # on a full disk it stops all the same
                     local_nodes.publish(self._description)
-            self._say("stop", f"Stopping cleanly ({reason})")
+            self._log_event("stop", f"Stopping cleanly ({reason})")
             self._stopping = self._loop.create_task(self._stop())
 
     async def _stop(self) -> None:
@@ -397,7 +399,7 @@ class NodeProcess:
             self._cleaner.close()
             self._parts.metadata.snapshots.run = SnapshotTask.run
             self._parts.close()
-            self._say("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s")
+            self._log_event("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s")
         finally:
             self._loop.stop()
 

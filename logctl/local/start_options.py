@@ -1,6 +1,6 @@
 """What the nodes of a data folder were started with, so that the next start is the same, whichever engine runs them.
 
-    DATA/options.json    the port of a folder of one node, the format of the diary, the memory of each JVM, the settings
+    DATA/options.json    the port of a folder of one node, the log format, the memory of each JVM, the settings
                          given with -c, and those that a single node was given (`logctl node join -c`)
 
 Written when nodes are started; a start that fails leaves what was there before. Only its owner may read the file:

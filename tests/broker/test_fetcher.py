@@ -69,7 +69,7 @@ class Here:
     def disk_failed(self, replica: Any, fault: Any) -> None:
         raise fault
 
-    def say(self, sentence: str) -> None:
+    def log_event(self, sentence: str) -> None:
         pass
 
     def __getattr__(self, name: str) -> Any:

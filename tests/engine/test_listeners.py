@@ -263,7 +263,7 @@ def test_a_node_logs_in_to_another_one(listeners: Listeners, password: str, comp
         client_id="node-1",
         timeout_ms=10_000,
         on_response=loop.stop,
-        say=lambda kind, sentence: said.append(sentence),
+        log_event=lambda kind, sentence: said.append(sentence),
     )
     peers.ask(1, "quorum", MetadataRequest(topics=[]), responses.append)
     loop.run_forever()

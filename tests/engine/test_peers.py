@@ -32,7 +32,7 @@ class Room:
             client_id="node-1",
             timeout_ms=timeout_ms,
             on_response=lambda: None,
-            say=lambda kind, sentence: self.said.append(sentence),
+            log_event=lambda kind, sentence: self.said.append(sentence),
         )
         self.peers.refused = self._refused
 

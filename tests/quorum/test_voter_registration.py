@@ -33,7 +33,7 @@ def test_a_refused_voter_has_no_deadline_left() -> None:
         auto_join=None,
         is_serving=lambda: True,
         new_id=lambda: bytes(16),
-        say=lambda kind, sentence: None,
+        log_event=lambda kind, sentence: None,
     )
     belonging.tick(1000)
     asked[0][1](SimpleNamespace(error_code=errors.NONE))

@@ -80,7 +80,7 @@ class Assembled:
             self._disk,
             self._paths,
             open_directories(self._disk, self._paths, node_id=NODE),
-            say=lambda kind, sentence: self.diary.append((kind, sentence)),
+            log_event=lambda kind, sentence: self.diary.append((kind, sentence)),
             new_uuid=self._new_uuid,
             clock=lambda: self.now_ms,
         )

@@ -91,7 +91,7 @@ class Room:
             LogSettings(flush_every_batch=self.flush_every_batch),
             appends=self.appends,
             waiting=self.waiting,
-            say=self.say,
+            log_event=self.log_event,
             new_id=self.fresh_uuid,
         )
         self.broker = Broker(
@@ -103,7 +103,7 @@ class Room:
             appends=self.appends,
             waiting=self.waiting,
             sessions=FetchSessions(self.session_slots, lambda: next(self.ids)),
-            say=self.say,
+            log_event=self.log_event,
         )
         lifecycle: Any = SimpleNamespace(send_heartbeat_soon=lambda: None)
         self.broker.lifecycle = lifecycle
@@ -112,7 +112,7 @@ class Room:
 
     # The world around the broker.
 
-    def say(self, kind: str, sentence: str) -> None:
+    def log_event(self, kind: str, sentence: str) -> None:
         self.diary.append((kind, sentence))
 
     def fresh_uuid(self) -> bytes:

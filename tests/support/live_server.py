@@ -31,7 +31,7 @@ class LiveServer:
 
     def __init__(self, path: Path, limits: Limits | None = None, **room: Any) -> None:
         self.room = Room(path, **room)
-        self.server = Server(self.room.broker, limits or Limits(), self.room.say, clock=lambda: self.room.now_ms)
+        self.server = Server(self.room.broker, limits or Limits(), self.room.log_event, clock=lambda: self.room.now_ms)
         self.port = 0
         self._loop = TickLoop()
         self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)

@@ -129,12 +129,12 @@ class Room:
             lines,
             clock=lambda: self.now_ms,
             reply=self._reply,
-            say=self._say,
+            log_event=self._log_event,
             addresses=addresses,
         )
-        self.changes[voter] = VoterChanges(self.nodes[voter], addresses, lines, CLUSTER_ID, self._say)
+        self.changes[voter] = VoterChanges(self.nodes[voter], addresses, lines, CLUSTER_ID, self._log_event)
 
-    def _say(self, kind: str, sentence: str) -> None:
+    def _log_event(self, kind: str, sentence: str) -> None:
         self.diary.append(sentence)
 
     def crash(self, voter: int, *, power: bool = True) -> None:

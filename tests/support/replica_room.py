@@ -105,7 +105,7 @@ class Node:
             LogSettings(flush_every_batch=room.flush_every_batch, checkpoint_ms=300),
             appends=self.appends,
             waiting=self.waiting,
-            say=self.say,
+            log_event=self.log_event,
             new_id=room.new_id,
         )
         metadata: Any = self.metadata
@@ -118,7 +118,7 @@ class Node:
             appends=self.appends,
             waiting=self.waiting,
             sessions=FetchSessions(10, lambda: next(room.session_ids)),
-            say=self.say,
+            log_event=self.log_event,
         )
         voter: Any = SimpleNamespace(forget=lambda request: None)
         self.broker.join(room.lines(self), voter)
@@ -131,7 +131,7 @@ class Node:
         assert replication is not None
         self.replication = replication
 
-    def say(self, kind: str, sentence: str) -> None:
+    def log_event(self, kind: str, sentence: str) -> None:
         self.room.diary.append(f"node {self.node_id}: {sentence}")
         assert "lacks acknowledged records" not in sentence, sentence
 

@@ -32,7 +32,7 @@ from logctl.local.start_options import StartOptions, remembered_if_started, save
 
 if TYPE_CHECKING:
     from logctl.engine.apache.by_config import ByConfig
-    from logctl.engine.apache.cluster import ApacheNodes, Say
+    from logctl.engine.apache.cluster import ApacheNodes, LogEvent
     from logctl.engine.apache.layout import ApacheLayout, ApacheMember, ApacheOptions
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.local.local_nodes import LocalNode
@@ -139,9 +139,9 @@ def run_nodes(folder: Path, asked: StartFlags, flags: ApacheFlags) -> None:
 def _run_members(folder: Path, wanted: _Wanted) -> None:
     from logctl.engine.apache.cluster import ApacheNodes
 
-    nodes = ApacheNodes(folder, wanted.layout, _log_to_stderr(wanted.chosen.log_format), diary=False)
+    nodes = ApacheNodes(folder, wanted.layout, _log_to_stderr(wanted.chosen.log_format), logs_to_files=False)
     if wanted.taken_over:
-        nodes.say("settings", wanted.taken_over, 0)
+        nodes.log_event("settings", wanted.taken_over, 0)
     attend(nodes, wanted.members, remembered_if_started(folder, wanted.options))
 
 
@@ -149,7 +149,7 @@ def attend(
     nodes: ApacheNodes, members: Sequence[ApacheMember], while_starting: AbstractContextManager[None] | None = None
 ) -> None:
     """Start these nodes, stay with them, and stop them when a signal asks for it."""
-    write_entry, begun = nodes.say, time.monotonic()
+    write_entry, begun = nodes.log_event, time.monotonic()
     report = _every_fifth(lambda sentence: write_entry("start", sentence, 0))
     with _Signals() as signals:
         with while_starting or nullcontext():
@@ -181,7 +181,7 @@ def _start_in_background(folder: Path, wanted: _Wanted, wait_s: float) -> None:
         note(wanted.taken_over)
     patience = StartProgress()
     nodes = ApacheNodes(
-        folder, wanted.layout, _log_to_files(folder, wanted.layout, wanted.chosen.log_format), diary=True
+        folder, wanted.layout, _log_to_files(folder, wanted.layout, wanted.chosen.log_format), logs_to_files=True
     )
     try:
         with remembered_if_started(folder, wanted.options):
@@ -329,7 +329,7 @@ def start_by_config(config: str, settings: Sequence[ConfigFileEntry], form: str,
             "format the directory with `logctl node format --engine apache --config FILE`",
         )
     have_artifacts(laid.version, laid.kafka_home)
-    attend(ApacheNodes(log_dir.parent, laid, _log_to_stderr(form), diary=False), laid.members)
+    attend(ApacheNodes(log_dir.parent, laid, _log_to_stderr(form), logs_to_files=False), laid.members)
 
 
 def format_by_config(
@@ -361,7 +361,7 @@ def format_folder(folder: Path, cluster_id: str | None, asked: StartFlags, flags
     log_dir = local_nodes.log_dir_of(folder, 1)
     _refuse_another(log_dir, local_nodes.read_properties(log_dir / "meta.properties"), cluster_id)
     wanted = _wanted(folder, asked, flags, cluster_id)
-    ApacheNodes(folder, wanted.layout, lambda kind, sentence, node_id: note(sentence), diary=False).prepare(
+    ApacheNodes(folder, wanted.layout, lambda kind, sentence, node_id: note(sentence), logs_to_files=False).prepare(
         wanted.members
     )
     save(folder, wanted.options)
@@ -384,18 +384,18 @@ def _by_config(config: str, settings: Sequence[ConfigFileEntry], flags: ApacheFl
 # -- log ---------------------------------------------------------------------------------------------------------------
 
 
-def _log_to_stderr(form: str) -> Say:
+def _log_to_stderr(form: str) -> LogEvent:
     from logctl.engine.process.node_log import NodeLog
 
     node_log = NodeLog(sys.stderr, form)
 
     def write_entry(kind: str, sentence: str, node_id: int) -> None:
-        node_log.say(kind, sentence, **({"node": node_id} if node_id else {}))
+        node_log.log_event(kind, sentence, **({"node": node_id} if node_id else {}))
 
     return write_entry
 
 
-def _log_to_files(folder: Path, layout: ApacheLayout, form: str) -> Say:
+def _log_to_files(folder: Path, layout: ApacheLayout, form: str) -> LogEvent:
     """Each node's entries go to its own file; what concerns all of them to every file."""
     from logctl.engine.apache.cluster import log_file_of
     from logctl.engine.process.node_log import NodeLog
@@ -407,7 +407,7 @@ def _log_to_files(folder: Path, layout: ApacheLayout, form: str) -> Say:
             path = log_file_of(local_nodes.log_dir_of(folder, one))
             try:
                 with path.open("a", encoding="utf-8") as file:
-                    NodeLog(file, form).say(kind, sentence)
+                    NodeLog(file, form).log_event(kind, sentence)
             except OSError as error:
                 raise OperationFailed(f"cannot write the log {path}: {error.strerror}") from error
 
@@ -438,7 +438,7 @@ def _write_down(node: LocalNode, sentence: str) -> None:
     if node.diary:
         try:
             with open(node.diary, "a", encoding="utf-8") as file:
-                NodeLog(file).say("stop", sentence)
+                NodeLog(file).log_event("stop", sentence)
         except OSError:
             pass  # a node stops even if its log cannot be written
 

@@ -51,9 +51,9 @@ def run_up(folder: Path, asked: StartFlags) -> None:
     prepare_secured(folder, entries)
     node_log = NodeLog(sys.stderr, chosen.log_format)
     if sentence := chosen.taken_over(asked):
-        node_log.say("settings", sentence)
+        node_log.log_event("settings", sentence)
     run(
-        entries, diary=node_log, format_if_new=True,
+        entries, node_log=node_log, format_if_new=True,
         ready=lambda addresses: _is_ready(folder, chosen, addresses),
     )  # fmt: skip
 

@@ -290,7 +290,7 @@ def _wait_for_ephemeral(scratch: Scratch, wanted: Sequence[ConfigFileEntry], log
     """Start it, and print its address when it is ready. A node that does not start in time is ended."""
     from logctl.engine.process.lifecycle import start_detached
 
-    started = start_detached(wanted, scratch.diary, log_format, scratch=scratch)
+    started = start_detached(wanted, scratch.log_file, log_format, scratch=scratch)
     try:
         for _ in started.events(wait_s):
             pass

@@ -41,8 +41,8 @@ _APPROVED: Final = b"The controller has asked us to exit controlled shutdown"
 ORDERLY: Final = (0, 128 + signal.SIGTERM, 128 + signal.SIGINT)
 """Exit codes of a JVM after an orderly stop."""
 
-Say = Callable[[str, str, int], None]
-"""(kind, sentence, node id; 0 for all of them): an entry of the node's log."""
+LogEvent = Callable[[str, str, int], None]
+"""(kind, message, node id; 0 for all of them): an entry of the node's log."""
 StopSignal = Callable[[], str]
 """Returns the name of the signal that requested the end, with " again" after it when there were several; empty if
 none."""
@@ -72,12 +72,12 @@ class NodePlan(Protocol):
 class ApacheNodes:
     """The nodes of one folder that this process has started."""
 
-    def __init__(self, data: Path, layout: NodePlan, say: Say, diary: bool) -> None:
+    def __init__(self, data: Path, layout: NodePlan, log_event: LogEvent, logs_to_files: bool) -> None:
         self.data = data
         self.layout = layout
         self.started: dict[int, ApacheNode] = {}
-        self.say = say
-        self._diary = diary
+        self.log_event = log_event
+        self._logs_to_files = logs_to_files
         self._descriptions: dict[int, LocalNode] = {}
 
     # -- start ---------------------------------------------------------------------------------------------------------
@@ -86,7 +86,7 @@ class ApacheNodes:
         self,
         members: Sequence[ApacheMember],
         timeout_s: float | None,
-        progress: Callable[[str], None] = lambda sentence: None,
+        progress: Callable[[str], None] = lambda message: None,
         stop_signal: StopSignal = lambda: "",
     ) -> None:
         """Start these nodes and wait until they answer. Raises UsageError, Declined, OperationFailed, DeadlineExceeded,
@@ -153,7 +153,7 @@ class ApacheNodes:
                 made = node.data
             else:
                 _format_from(made, node)
-            self.say("start", f"{node.data} is formatted for cluster {self.layout.cluster_id}", node.node_id)
+            self.log_event("start", f"{node.data} is formatted for cluster {self.layout.cluster_id}", node.node_id)
 
     def _launch(self, member: ApacheMember, node: ApacheNode) -> None:
         log_dir = node.data
@@ -169,12 +169,14 @@ class ApacheNodes:
             roles=list(member.roles),
             log_dirs=[str(log_dir)],
             started_ms=time.time_ns() // 1_000_000,
-            diary=str(log_file_of(log_dir)) if self._diary else None,
+            diary=str(log_file_of(log_dir)) if self._logs_to_files else None,
             engine="apache",
         )
         self._publish(member.node_id)
-        sentence = f"Node {member.node_id} of cluster {self.layout.cluster_id} starts, process {node.pid} "
-        self.say("start", sentence + f"(Apache Kafka {self.layout.version}, its log is {node.log})", member.node_id)
+        message = f"Node {member.node_id} of cluster {self.layout.cluster_id} starts, process {node.pid} "
+        self.log_event(
+            "start", message + f"(Apache Kafka {self.layout.version}, its log is {node.log})", member.node_id
+        )
 
     def _wait(
         self,
@@ -209,7 +211,7 @@ class ApacheNodes:
     def _is_ready(self, member: ApacheMember, node: ApacheNode, took_s: float) -> None:
         self._descriptions[member.node_id] = replace(self._descriptions[member.node_id], state="running")
         self._publish(member.node_id)
-        self.say("start", f"Node {member.node_id} answers at {node.address} after {took_s:.1f} s", member.node_id)
+        self.log_event("start", f"Node {member.node_id} answers at {node.address} after {took_s:.1f} s", member.node_id)
 
     def _publish(self, node_id: int) -> None:
         local_nodes.publish(self._descriptions[node_id])
@@ -241,10 +243,10 @@ class ApacheNodes:
         code = node.process.returncode
         if code in ORDERLY:
             local_nodes.withdraw(self._descriptions[node_id])
-            self.say("stop", f"Node {node_id} was stopped by another process", node_id)
+            self.log_event("stop", f"Node {node_id} was stopped by another process", node_id)
             return ""
         reason = _ending(code, node)
-        self.say("failed", f"Node {node_id} ended: {reason}", node_id)
+        self.log_event("failed", f"Node {node_id} ended: {reason}", node_id)
         return f"node {node_id} ended: {reason}"
 
     def stop(self, stop_signal: StopSignal, timeout_s: float | None = None) -> None:
@@ -252,16 +254,16 @@ class ApacheNodes:
         begun = time.monotonic()
         running = [self._descriptions[node_id] for node_id, node in self.started.items() if node.running]
 
-        def say(node: LocalNode, took_s: float) -> None:
-            self.say("stop", f"Node {node.node_id} stopped in {took_s:.1f} s", node.node_id)
+        def on_stopped(node: LocalNode, took_s: float) -> None:
+            self.log_event("stop", f"Node {node.node_id} stopped in {took_s:.1f} s", node.node_id)
 
         try:
-            stop(running, timeout_s, say, self._is_gone, lambda: is_repeated(stop_signal()))
+            stop(running, timeout_s, on_stopped, self._is_gone, lambda: is_repeated(stop_signal()))
         except KeyboardInterrupt:
-            self.say("stop", f"{stop_signal()}: ending at once", 0)
+            self.log_event("stop", f"{stop_signal()}: ending at once", 0)
             self.end_at_once()
             return
-        self.say("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s", 0)
+        self.log_event("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s", 0)
 
     def _stop_started(self, stop_signal: StopSignal) -> None:
         """Stop the nodes just started: in order, if that is quick, else at once."""
@@ -290,7 +292,7 @@ class ApacheNodes:
 def stop(
     nodes: Sequence[LocalNode],
     timeout_s: float | None,
-    say: Callable[[LocalNode, float], None],
+    on_stopped: Callable[[LocalNode, float], None],
     gone: Callable[[LocalNode], bool] | None = None,
     at_once: Callable[[], bool] = lambda: False,
 ) -> None:
@@ -314,7 +316,7 @@ def stop(
                 left.remove(node)
                 ends.pop(node.node_id, None)
                 local_nodes.withdraw(node)
-                say(node, time.monotonic() - begun)
+                on_stopped(node, time.monotonic() - begun)
             if at_once():
                 raise KeyboardInterrupt
             if left and timeout_s is not None and time.monotonic() - begun > timeout_s:

@@ -59,7 +59,7 @@ class _Reported:
 
 
 class Authorization:
-    """`index` is None without an authorizer. `report(sentence)` writes a refusal to the node's log."""
+    """`index` is None without an authorizer. `report(message)` writes a refusal to the node's log."""
 
     def __init__(self, index: AclIndex | None, report: Callable[[str], None]) -> None:
         self._index = index
@@ -156,17 +156,17 @@ class Authorization:
             )
         return False
 
-    def _refused(self, sentence: str, now_ms: int) -> None:
+    def _refused(self, message: str, now_ms: int) -> None:
         """Report it, or count it: clients repeat what was refused."""
-        before = self._reported.get(sentence)
+        before = self._reported.get(message)
         if before is not None and now_ms - before.at_ms < _AGAIN_MS:
             before.more += 1
             return
         if len(self._reported) >= _REPORTED_MAX:
             self._reported.clear()
-        self._reported[sentence] = _Reported(now_ms)
+        self._reported[message] = _Reported(now_ms)
         self.report(
-            f"{sentence}, {before.more} more times since the last report" if before and before.more else sentence
+            f"{message}, {before.more} more times since the last report" if before and before.more else message
         )
 
     def may_on_cluster(self, request: Request[Any], operation: AclOperation) -> bool:

@@ -47,7 +47,7 @@ def _note_internal(broker: Broker, name: str, refused: Any | None) -> None:
         reason += f". Start more brokers, or lower {_INTERNAL[name]}.replication.factor"
     if broker.not_created.get(name) != reason:
         broker.not_created[name] = reason
-        broker.say("metadata", reason)
+        broker.log_event("metadata", reason)
 
 
 def _topic(broker: Broker, name: str) -> CreatableTopic:

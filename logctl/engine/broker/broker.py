@@ -61,7 +61,7 @@ class NodeSettings(Protocol):
 
 
 class Broker:
-    """One node's broker. `say` writes a kind and a sentence to the node's log."""
+    """One node's broker. `log_event` writes a kind and a sentence to the node's log."""
 
     def __init__(
         self,
@@ -74,23 +74,23 @@ class Broker:
         appends: Appends,
         waiting: DelayedOperationPurgatory,
         sessions: FetchSessions,
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
     ) -> None:
         self.node_id = node_id
         self.cluster_id = cluster_id
         self.settings = settings
         self.metadata = metadata
         self.replicas = replicas
-        self.cleaner = LogCleaner(replicas, say)
+        self.cleaner = LogCleaner(replicas, log_event)
         self.appends = appends
         self.waiting = waiting
         self.sessions = sessions
-        self.say = say
-        self.authorization = Authorization(settings.authorizer(), lambda sentence: say("authorization", sentence))
+        self.log_event = log_event
+        self.authorization = Authorization(settings.authorizer(), lambda message: log_event("authorization", message))
         self.producer_ids = ProducerIds(self)
-        self.groups = GroupCoordinator(node_id, settings, replicas, waiting, replicas.new_id, say)
+        self.groups = GroupCoordinator(node_id, settings, replicas, waiting, replicas.new_id, log_event)
         self.outbox: list[tuple[Request[Any], Message]] = []
-        self.controller_tasks = ControllerTasks(metadata, settings, say)
+        self.controller_tasks = ControllerTasks(metadata, settings, log_event)
         self.client_quotas = ClientQuotas(settings)
         self.throttles = ReplicationQuotas(node_id, settings, lambda: self.metadata.image)
         self.quorum_channel: QuorumChannel
@@ -173,7 +173,7 @@ class Broker:
         """The response, PARKED, or None when the connection must be closed (the node's log says why)."""
         objection = dispatch.refusal(request.api_key, request.version, at_controller=request.peer.at_controller)
         if objection:
-            self.say("request", f"{request.peer.host}:{request.peer.port} {objection}")
+            self.log_event("request", f"{request.peer.host}:{request.peer.port} {objection}")
             return None
         route = dispatch.route(request.api_key)
         try:

@@ -43,7 +43,7 @@ def check(settings: Settings, broker: str, before: Mapping[str, str], after: Map
     elsewhere = broker not in (ALL_BROKERS, str(settings.node_id))
     for broken in setting_rules.objections(settings.with_dynamic(after).value, changed):
         if not (elsewhere and broken.name == _OF_ONE_MACHINE):
-            raise WireError(errors.INVALID_REQUEST, broken.sentence)
+            raise WireError(errors.INVALID_REQUEST, broken.message)
 
 
 def _check_one(broker: str, name: str, text: str) -> None:

@@ -16,7 +16,7 @@ class Objection(NamedTuple):
     """A setting that was set, and what is wrong with its value."""
 
     name: str
-    sentence: str
+    message: str
 
 
 class OrderedSettings(NamedTuple):
@@ -78,8 +78,8 @@ def _of_pair(pair: OrderedSettings, read: Read, given: Mapping[str, str]) -> Ite
     if lower < upper or (pair.equal and lower == upper):
         return
     how = "at most" if pair.equal else "less than"
-    sentence = f"{pair.lower} ({lower}) must be {how} {pair.upper} ({upper})"
-    yield Objection(pair.lower if pair.lower in given else pair.upper, sentence)
+    message = f"{pair.lower} ({lower}) must be {how} {pair.upper} ({upper})"
+    yield Objection(pair.lower if pair.lower in given else pair.upper, message)
 
 
 def _number(read: Read, name: str) -> int:

@@ -366,7 +366,7 @@ class Settings:
                 f"{self.place('broker.id')}: broker.id and node.id differ", "remove broker.id and keep node.id"
             )
         for broken in setting_rules.objections(self.value, self.given_texts()):
-            raise UsageError(f"{self.place(broken.name)}: {broken.sentence}")
+            raise UsageError(f"{self.place(broken.name)}: {broken.message}")
         self.authorizer()
         self.remarks += remarks_on_authorizer(self.text("authorizer.class.name"), self.of_authorizer)
         self._check_roles()

@@ -1,4 +1,4 @@
-"""What changed from one image to a later one: what replicas, caches and the diary act on."""
+"""What changed from one image to a later one: what replicas, caches and the node log act on."""
 
 from __future__ import annotations
 

@@ -36,8 +36,8 @@ def default_directory(image: Image, broker_id: int) -> bytes:
 def check_assignment(image: Image, replicas: Sequence[int], replication_factor: int | None) -> None:
     """Refuse a hand-made replica list. Raises WireError INVALID_REPLICA_ASSIGNMENT."""
 
-    def refuse(sentence: str) -> WireError:
-        return WireError(errors.INVALID_REPLICA_ASSIGNMENT, sentence)
+    def refuse(message: str) -> WireError:
+        return WireError(errors.INVALID_REPLICA_ASSIGNMENT, message)
 
     if not replicas:
         raise refuse("The replica list of a partition is empty")

@@ -34,14 +34,14 @@ class ListenerReload:
         self,
         settings: Settings,
         listeners: dict[str, SecuredListener],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         has_peers: Callable[[], bool],
     ) -> None:
         self._has_peers = has_peers
         self._between_nodes = settings.inter_broker_name, settings.towards_controllers[0].name
         self._settings = settings
         self._listeners = listeners
-        self._say = say
+        self._log_event = log_event
         self.checks_certificates = False
         """False during the start, when stored dynamic settings replace those of the file."""
         self._refusing: set[str] = set()
@@ -60,11 +60,11 @@ class ListenerReload:
                 self._listeners[name] = self._replacement(self._settings, before)
             except UsageError as error:
                 self._refusing.add(name)
-                self._say("settings", f"{error.message}. The listener is unchanged. {error.hint}".strip())
+                self._log_event("settings", f"{error.message}. The listener is unchanged. {error.hint}".strip())
             else:
                 changed = True
                 self._refusing.discard(name)
-                self._say("settings", f"Listener {name} has reloaded its certificates and settings")
+                self._log_event("settings", f"Listener {name} has reloaded its certificates and settings")
         self._refresh_mechanisms()
         return changed and self._refusing.isdisjoint(self._between_nodes)
 
@@ -114,8 +114,8 @@ class ListenerReload:
         """Each fault is logged once, as long as it lasts."""
         with_sasl = [(name, one.mechanisms) for name, one in self._listeners.items() if one.mechanisms is not None]
         faults = {f"Listener {name}: {fault}" for name, mechanisms in with_sasl for fault in mechanisms.refresh()}
-        for sentence in sorted(faults - self._faults):
-            self._say("settings", sentence)
+        for message in sorted(faults - self._faults):
+            self._log_event("settings", message)
         self._faults = faults
 
 

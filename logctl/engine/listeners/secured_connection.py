@@ -91,7 +91,9 @@ class SecuredConnection(Connection):
             self.receive, self.transmit = self.sock.recv_into, sender.transmit
             self._stream = self.peer.login = None
             self._stop_timer()
-            self.server.say("plaintext", f"{self.peer.host} has connected to listener {self.peer.listener} without TLS")
+            self.server.log_event(
+                "plaintext", f"{self.peer.host} has connected to listener {self.peer.listener} without TLS"
+            )
         return self.receive(into)
 
     def _receive_records(self, into: memoryview) -> int:
@@ -172,7 +174,7 @@ class SecuredConnection(Connection):
             return
         self.parked = request
         peer = self.peer
-        self.server.say(
+        self.server.log_event(
             "login", f"{peer.host}:{peer.port} could not log in at listener {peer.listener}: {login.failure}"
         )
         self._stop_timer()

@@ -109,10 +109,10 @@ def _check_header_from_client(header: BatchHeader) -> None:
 def _check_keys(summary: RecordSummary) -> None:
     keyless = summary.keyless
     if keyless:
-        sentence = "A compacted topic accepts only records with a key"
-        refused = [(index, sentence) for index in keyless[:_SHOWN_RECORDS]]
+        message = "A compacted topic accepts only records with a key"
+        refused = [(index, message) for index in keyless[:_SHOWN_RECORDS]]
         raise RecordsRefused(
-            errors.INVALID_RECORD, f"{sentence}; {len(keyless)} record(s) of this batch have no key", refused
+            errors.INVALID_RECORD, f"{message}; {len(keyless)} record(s) of this batch have no key", refused
         )
 
 

@@ -524,7 +524,7 @@ class Connection:
         """Close because of what the peer did, and say so."""
         if not self.closed:
             self.server.metrics.connections_cut += 1
-            self.server.say("connection", f"Closed the connection of {self.peer.host}:{self.peer.port}: it {why}")
+            self.server.log_event("connection", f"Closed the connection of {self.peer.host}:{self.peer.port}: it {why}")
             self.close()
 
     def _fail(self) -> None:

@@ -58,7 +58,7 @@ class PeerEndpoint(NamedTuple):
 
 class Peers:
     """All lines of a node. `find(node_id, lane)` is the address of that node for that purpose, None when it is not
-    known. `on_response` is called after callbacks have run, `say` writes to the node's log."""
+    known. `on_response` is called after callbacks have run, `log_event` writes to the node's log."""
 
     def __init__(
         self,
@@ -68,14 +68,14 @@ class Peers:
         client_id: str,
         timeout_ms: int,
         on_response: Callable[[], None],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
     ) -> None:
         self._loop = loop
         self._find = find
         self._client_id = client_id
         self._timeout_s = timeout_ms / 1000
         self._on_response = on_response
-        self._say = say
+        self._log_event = log_event
         self._lines: dict[tuple[int, str], _Line] = {}
         self.closed = False
         self.refused: Callable[[int], None] = lambda node_id: None
@@ -148,8 +148,8 @@ class Peers:
             self.refused(node_id)
             self._on_response()
 
-    def note(self, sentence: str) -> None:
-        self._say("peers", sentence)
+    def note(self, message: str) -> None:
+        self._log_event("peers", message)
 
 
 class _Asked(NamedTuple):

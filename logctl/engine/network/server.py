@@ -70,7 +70,8 @@ def wall_ms() -> int:
 
 
 class Server:
-    """Serves a broker. `say(kind, sentence)` writes to the node's log; `clock` answers in milliseconds since 1970."""
+    """Serves a broker. `log_event(kind, message)` writes to the node's log; `clock` answers in milliseconds since
+    1970."""
 
     work_ns: Callable[[], int] = staticmethod(thread_time_ns)
     """What this thread has worked so far."""
@@ -79,7 +80,7 @@ class Server:
         self,
         broker: Broker,
         limits: Limits,
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         *,
         clock: Callable[[], int] = wall_ms,
     ) -> None:
@@ -88,7 +89,7 @@ class Server:
         self.limits = limits
         self.metrics = Metrics()
         self.now_ms = clock()
-        self._notices = LogRateLimit(say)
+        self._notices = LogRateLimit(log_event)
         self.ticking = self.stopping = False
         self.arena = Arena()
         self.buffers = Buffers(limits.in_flight_max_bytes)
@@ -128,7 +129,7 @@ class Server:
         self._clock_ahead_ms = 0
         self._unwritten_bytes = 0
         self._lost: Lost | None = None
-        broker.authorization.report = lambda sentence: self.say("authorization", sentence)
+        broker.authorization.report = lambda message: self.log_event("authorization", message)
         broker.authorization.listeners.append(self.forget_paths)
 
     # Start and stop.
@@ -249,7 +250,9 @@ class Server:
 
     def _on_accept_error(self, listening: socket.socket, listener: str, problem: OSError) -> None:
         """Out of descriptors: leave the peers in the backlog for a second instead of spinning."""
-        self.say("limits", f"Cannot accept connections: {problem.strerror}. Raise the limit of open files (ulimit -n)")
+        self.log_event(
+            "limits", f"Cannot accept connections: {problem.strerror}. Raise the limit of open files (ulimit -n)"
+        )
         self._pause_accepting(listening, listener, 1000)
 
     def _pause_accepting(self, listening: socket.socket, listener: str, pause_ms: float) -> None:
@@ -267,7 +270,7 @@ class Server:
         refusal = self._quotas.admit(host, self.now_ms, listener)
         if refusal is not None:
             self.metrics.connections_refused += 1
-            self.say("limits", f"Refused a connection from {host}:{port}: {refusal}")
+            self.log_event("limits", f"Refused a connection from {host}:{port}: {refusal}")
             sock.close()
             return
         try:
@@ -385,7 +388,9 @@ class Server:
         for connection in list(self.touched):
             connection.lose(lost.__contains__)
         for replica, fault in failures:
-            self.say("disk", f"Lost an append to {replica.topic}-{replica.partition}: {fault.message}. {fault.hint}")
+            self.log_event(
+                "disk", f"Lost an append to {replica.topic}-{replica.partition}: {fault.message}. {fault.hint}"
+            )
             if not fault.is_full or not self.broker.is_alone:
                 self._lose_directory(replica.log, fault)  # when full, others may lead what lies there
 
@@ -533,18 +538,18 @@ class Server:
         for request, error in faults:
             self.metrics.requests_failed += 1
             story = "".join(traceback.format_exception(error))
-            self.say("node", f"A request failed ({said(request)}). This is a fault of the node:\n{story}")
+            self.log_event("node", f"A request failed ({said(request)}). This is a fault of the node:\n{story}")
             connection = self.connections.get(request.peer.connection_id)
             if connection is not None:
                 connection.close()
 
     def report_exception(self, what: str) -> None:
         """Log the unexpected exception that is being handled."""
-        self.say("node", f"{what}. This is a fault of the node:\n{traceback.format_exc()}")
+        self.log_event("node", f"{what}. This is a fault of the node:\n{traceback.format_exc()}")
 
-    def say(self, kind: str, sentence: str) -> None:
+    def log_event(self, kind: str, message: str) -> None:
         """Write to the node's log; frequent messages of one kind are counted."""
-        self._notices.tell(kind, sentence, self.now_ms)
+        self._notices.log_event(kind, message, self.now_ms)
 
     # Deadlines.
 

@@ -91,7 +91,9 @@ class RefusedConnections:
         if not pause_ms:
             return False
         server.metrics.connections_refused += 1
-        server.say("limits", f"Refused a connection from {host}, which is above its quota (connection_creation_rate)")
+        server.log_event(
+            "limits", f"Refused a connection from {host}, which is above its quota (connection_creation_rate)"
+        )
         if len(self._open) >= _REFUSED_MAX:
             sock.close()
         else:

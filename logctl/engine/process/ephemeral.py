@@ -80,7 +80,7 @@ class Scratch:
         return log_dir_of(self.path, NODE_ID)
 
     @property
-    def diary(self) -> Path:
+    def log_file(self) -> Path:
         return self.path / f"{self.log_dir.name}.log"
 
     def hand_over(self) -> None:

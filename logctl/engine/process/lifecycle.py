@@ -47,13 +47,13 @@ def local_entries(log_dir: Path, port: int, node_id: int = 1) -> list[ConfigFile
 
 def start_detached(
     entries: Sequence[ConfigFileEntry],
-    diary: Path,
+    log_file: Path,
     log_format: str = "text",
     *,
     scratch: Scratch | None = None,
     parent_pipe: int | None = None,
 ) -> Detached:
-    """Start a node with these settings; its log is appended to the file `diary`.
+    """Start a node with these settings; its log is appended to the file `log_file`.
 
     With `scratch` it inherits that folder, and removes it after an orderly stop; with `parent_pipe`, the reading end of
     a pipe, it stops when the other end is closed. The settings go through a pipe: a command line can be read by all
@@ -62,10 +62,10 @@ def start_detached(
     reading, writing = os.pipe()
     settings, to_settings = os.pipe()
     command = [sys.executable, "-P", "-m", "logctl.engine", f"--announce={writing}", f"--log-format={log_format}"]
-    command += [f"--diary={diary}", *([f"--scratch={scratch.as_argument()}"] if scratch else [])]
+    command += [f"--node-log={log_file}", *([f"--scratch={scratch.as_argument()}"] if scratch else [])]
     command += [f"--settings={settings}", *(["--parent-pipe=0"] if parent_pipe is not None else [])]
     try:
-        with open(diary, "ab") as out:
+        with open(log_file, "ab") as out:
             process = subprocess.Popen(
                 command,
                 stdin=subprocess.DEVNULL if parent_pipe is None else parent_pipe,
@@ -77,23 +77,23 @@ def start_detached(
     except OSError as error:
         os.close(reading)
         os.close(to_settings)
-        raise OperationFailed(f"cannot write the log {diary}: {error.strerror}") from error
+        raise OperationFailed(f"cannot write the log {log_file}: {error.strerror}") from error
     finally:
         os.close(writing)
         os.close(settings)
     with suppress(BrokenPipeError), open(to_settings, "w", encoding="utf-8") as pipe:
         json.dump([(entry.name, entry.text, entry.place) for entry in entries], pipe)
-    return Detached(process, reading, diary)
+    return Detached(process, reading, log_file)
 
 
 class Detached:
     """A node that is starting in the background."""
 
-    def __init__(self, process: subprocess.Popen[bytes], pipe: int, diary: Path) -> None:
+    def __init__(self, process: subprocess.Popen[bytes], pipe: int, log_file: Path) -> None:
         self.pid = process.pid
         self._process = process
         self._pipe = pipe
-        self._diary = diary
+        self._log_file = log_file
         self._unread = b""
 
     def events(self, timeout_s: float) -> Iterator[dict[str, Any]]:
@@ -121,14 +121,14 @@ class Detached:
         wait_s = max(0.0, deadline - time.monotonic())
         readable, _, _ = select.select([self._pipe], [], [], wait_s)
         if not readable:
-            folder = data_flag(self._diary.parent)
-            hint = f"the node is still starting; see its log {self._diary}, or stop it with `logctl down{folder}`"
+            folder = data_flag(self._log_file.parent)
+            hint = f"the node is still starting; see its log {self._log_file}, or stop it with `logctl down{folder}`"
             raise DeadlineExceeded("the node has not started in time", hint)
         chunk = os.read(self._pipe, 65536)
         if not chunk:
             code = self._process.wait()
             raise OperationFailed(
-                f"the node ended while it was starting ({_ending(code)})", f"see the node's log: {self._diary}"
+                f"the node ended while it was starting ({_ending(code)})", f"see the node's log: {self._log_file}"
             )
         *lines, self._unread = (self._unread + chunk).split(b"\n")
         return lines

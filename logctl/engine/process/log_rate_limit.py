@@ -19,31 +19,31 @@ class _Window:
 
 
 class LogRateLimit:
-    """`say(kind, sentence)` writes to the node's log; of each kind at most `AT_MOST` sentences come through per
+    """`log_event(kind, message)` writes to the node's log; of each kind at most `AT_MOST` messages come through per
     `WINDOW_MS`."""
 
-    def __init__(self, say: Callable[[str, str], None]) -> None:
-        self._say = say
+    def __init__(self, log_event: Callable[[str, str], None]) -> None:
+        self._log_event = log_event
         self._windows: dict[str, _Window] = {}
 
-    def tell(self, kind: str, sentence: str, now_ms: int) -> None:
-        """Write the sentence, or count it."""
+    def log_event(self, kind: str, message: str, now_ms: int) -> None:
+        """Write the message, or count it."""
         window = self._windows.get(kind)
         if window is None:
             window = self._windows[kind] = _Window(now_ms)
         if window.written < AT_MOST:
             window.written += 1
-            self._say(kind, sentence)
+            self._log_event(kind, message)
         else:
             window.counted += 1
 
     def tick(self, now_ms: int) -> None:
-        """Begin new windows where the old are over, and log how many sentences were left out."""
+        """Begin new windows where the old are over, and log how many messages were left out."""
         for kind, window in list(self._windows.items()):
             if now_ms - window.begun_ms >= WINDOW_MS:
                 del self._windows[kind]
                 if window.counted:
-                    self._say(
+                    self._log_event(
                         kind,
                         f"{window.counted} more entries of this kind were left out within {WINDOW_MS // 1000} seconds",
                     )

@@ -1,10 +1,10 @@
-"""The log of a node: what it did, one sentence a line.
+"""The log of a node: what it did, one message a line.
 
-An entry has a kind (`start`, `topic`, `connection`, ...), a sentence, and facts for machines. As text it reads
+An entry has a kind (`start`, `topic`, `connection`, ...), a message, and facts for machines. As text it reads
 
     2026-08-24T20:31:05.120Z topic       Created orders with 6 partitions
 
-and as JSON it is an object with `time`, `kind`, `message` and the facts. Whatever a peer put into a sentence cannot
+and as JSON it is an object with `time`, `kind`, `message` and the facts. Whatever a peer put into a message cannot
 break out of its line or move the cursor of a terminal. Above a number of
 entries of one kind in a second, they are only counted, so that a storm of connections fills a line, not a disk.
 """
@@ -28,29 +28,29 @@ class NodeLog:
         self._stream = stream
         self._line = _as_json if form == "json" else _as_text
         self._clock = clock
-        self._said: dict[str, tuple[int, int]] = {}
+        self._counts: dict[str, tuple[int, int]] = {}
         self.listeners: list[Callable[[str, str], None]] = []
 
-    def say(self, kind: str, sentence: str, **facts: object) -> None:
+    def log_event(self, kind: str, message: str, **facts: object) -> None:
         """One entry."""
         now = self._clock()
-        if kind == _UNLIMITED_KIND or self._may_say(kind, int(now)):
-            self._write(now, kind, sentence, facts)
+        if kind == _UNLIMITED_KIND or self._is_within_limit(kind, int(now)):
+            self._write(now, kind, message, facts)
         for listener in self.listeners:
-            listener(kind, sentence)
+            listener(kind, message)
 
-    def _may_say(self, kind: str, second: int) -> bool:
-        before, count = self._said.get(kind, (second, 0))
+    def _is_within_limit(self, kind: str, second: int) -> bool:
+        before, count = self._counts.get(kind, (second, 0))
         if before != second:
             if count > LINES_PER_SECOND:
                 self._write(second, kind, f"{count - LINES_PER_SECOND} more entries of this kind were left out", {})
             count = 0
-        self._said[kind] = second, count + 1
+        self._counts[kind] = second, count + 1
         return count < LINES_PER_SECOND
 
-    def _write(self, now: float, kind: str, sentence: str, facts: dict[str, object]) -> None:
+    def _write(self, now: float, kind: str, message: str, facts: dict[str, object]) -> None:
         try:
-            self._stream.write(self._line(_timestamp(now), kind, sentence, facts))
+            self._stream.write(self._line(_timestamp(now), kind, message, facts))
             self._stream.flush()
         except (OSError, ValueError):
             pass  # the reader is gone, or the disk is full: the node goes on
@@ -61,15 +61,15 @@ def _timestamp(now: float) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(whole)) + f".{int((now - whole) * 1000):03}Z"
 
 
-def _as_text(when: str, kind: str, sentence: str, facts: dict[str, object]) -> str:
-    return f"{when} {kind:<11} {_one_line(sentence)}\n"
+def _as_text(when: str, kind: str, message: str, facts: dict[str, object]) -> str:
+    return f"{when} {kind:<11} {_one_line(message)}\n"
 
 
-def _as_json(when: str, kind: str, sentence: str, facts: dict[str, object]) -> str:
-    return json.dumps({"time": when, "kind": kind, "message": sentence, **facts}) + "\n"
+def _as_json(when: str, kind: str, message: str, facts: dict[str, object]) -> str:
+    return json.dumps({"time": when, "kind": kind, "message": message, **facts}) + "\n"
 
 
-def _one_line(sentence: str) -> str:
-    if sentence.isprintable():
-        return sentence
-    return "".join(char if char.isprintable() else char.encode("unicode_escape").decode() for char in sentence)
+def _one_line(message: str) -> str:
+    if message.isprintable():
+        return message
+    return "".join(char if char.isprintable() else char.encode("unicode_escape").decode() for char in message)

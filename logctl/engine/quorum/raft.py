@@ -327,10 +327,10 @@ class RaftNode:
 
     # ---- transitions ----
 
-    def _become(self, role: Role, sentence: str) -> None:
+    def _become(self, role: Role, log_line: str) -> None:
         assert type(role) in NEXT[type(self.role)], f"{self.role} does not become {role}"
         self.role = role
-        self._ready.log_lines.append(f"node {self.node_id} {sentence}")
+        self._ready.log_lines.append(f"node {self.node_id} {log_line}")
 
     def _enter(self, epoch: int) -> None:
         assert epoch > self.epoch, "an epoch only grows"
@@ -343,13 +343,13 @@ class RaftNode:
         if leader not in (NO_NODE, self.node_id):
             self._follow(leader, now_ms)
             return
-        sentence = f"joins epoch {self.epoch}, whose leader it does not know"
+        log_line = f"joins epoch {self.epoch}, whose leader it does not know"
         if leader == self.node_id:
-            sentence = (
+            log_line = (
                 f"joins epoch {self.epoch}, of which it is reported to be the leader: its directory was lost since, or "
                 "another node runs with this node.id; stop one of them"
             )
-        self._become(UnattachedState(self._election_deadline(now_ms)), sentence)
+        self._become(UnattachedState(self._election_deadline(now_ms)), log_line)
 
     def _learn_leader(self, message: Message, now_ms: int) -> None:
         """Follow the leader that a message of this epoch names, unless this node asks for pre-votes because it has lost

@@ -63,9 +63,9 @@ class ConsumedRecords(NamedTuple):
     final: bool
 
 
-def ensure(condition: bool, sentence: str) -> None:
+def ensure(condition: bool, message: str) -> None:
     if not condition:
-        raise InvariantViolation(sentence)
+        raise InvariantViolation(message)
 
 
 class ClientLedger:

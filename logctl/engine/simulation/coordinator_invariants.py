@@ -63,7 +63,7 @@ class CoordinatorInvariants:
         from logctl.engine.simulation.cluster_invariants import batches_of
 
         fresh = CoordinatorPartition(
-            coordinator.replica, coordinator._new_shard, coordinator._waiting, lambda sentence: None
+            coordinator.replica, coordinator._new_shard, coordinator._waiting, lambda message: None
         )
         log = coordinator.replica.log
         for _, data in batches_of(log, log.start_offset, log.end_offset):

@@ -153,7 +153,7 @@ class Machine:
                 self._settings,
                 new_uuid=self._world.new_uuid,
                 clock=self.now_ms,
-                say=self._say,
+                log_event=self._log_event,
                 pace=self._pace,
                 dial=self._dial,
                 address=ListenerAddress("PLAINTEXT", "PLAINTEXT", f"10.0.0.{self.node_id}", 9092),
@@ -170,14 +170,14 @@ class Machine:
         except BaseException as problem:
             self._world.fail(problem)
 
-    def _say(self, kind: str, sentence: str) -> None:
+    def _log_event(self, kind: str, message: str) -> None:
         self._world.node_logged(self, kind)
-        if kind != "metadata" or any(word in sentence for word in _TRACED):
-            self._note(kind, sentence)
+        if kind != "metadata" or any(word in message for word in _TRACED):
+            self._note(kind, message)
         if kind == "fatal" and self.faulty:
             self.later(0, self._fatal_reported)
-        elif _OWN_FAULT in sentence or kind == "fatal" or "not followed" in sentence:
-            self._world.fail(InvariantViolation(f"fault: {self.name}: {sentence}"))
+        elif _OWN_FAULT in message or kind == "fatal" or "not followed" in message:
+            self._world.fail(InvariantViolation(f"fault: {self.name}: {message}"))
 
     def _ticked(self) -> None:
         node = self.node

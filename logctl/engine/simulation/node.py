@@ -195,7 +195,7 @@ class SimulatedNode:
         *,
         new_uuid: Callable[[], bytes],
         clock: Callable[[], int],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         pace: float = 1.0,
         dial: Dial = _no_other_node,
         address: ListenerAddress = ADDRESS,
@@ -212,13 +212,20 @@ class SimulatedNode:
         paths = list(dict.fromkeys([settings.metadata_dir, *settings.log_dirs]))
         identities = open_directories(disk, paths, node_id=settings.node_id)
         self.parts = NodeComponents(
-            settings, disk, paths, identities, say=say, new_uuid=new_uuid, clock=clock, jitter=random.randrange
+            settings,
+            disk,
+            paths,
+            identities,
+            log_event=log_event,
+            new_uuid=new_uuid,
+            clock=clock,
+            jitter=random.randrange,
         )
-        self.server = SimulatedServer(self.parts.broker, Limits(), say, clock=clock)
+        self.server = SimulatedServer(self.parts.broker, Limits(), log_event, clock=clock)
         self.server.begin(self._process, random, frozenset((BETWEEN_NODES,) if self.parts.is_clustered else ()))
-        self._peers = self._connect_peers(dial, say)
+        self._peers = self._connect_peers(dial, log_event)
         try:
-            self.parts.start(self._peers, [address], on_unfenced=self._unfenced, on_fatal=partial(say, "fatal"))
+            self.parts.start(self._peers, [address], on_unfenced=self._unfenced, on_fatal=partial(log_event, "fatal"))
         except BaseException:
             self.end()
             raise
@@ -228,7 +235,7 @@ class SimulatedNode:
         self.broker.replicas.moves.pause_ms = _MOVE_PAUSE_MS
         self.server.tick_soon()
 
-    def _connect_peers(self, dial: Dial, say: Callable[[str, str], None]) -> SimulatedPeers:
+    def _connect_peers(self, dial: Dial, log_event: Callable[[str, str], None]) -> SimulatedPeers:
         settings = self.parts.settings
         peers = SimulatedPeers(
             cast(asyncio.AbstractEventLoop, self._process),
@@ -236,7 +243,7 @@ class SimulatedNode:
             client_id=f"node-{settings.node_id}",
             timeout_ms=settings.integer("controller.quorum.request.timeout.ms"),
             on_response=self.server.tick_soon,
-            say=say,
+            log_event=log_event,
         )
 
         def dial_and_remember(node_id: int, lane: str) -> OutgoingEnd:

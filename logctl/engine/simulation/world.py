@@ -250,7 +250,7 @@ class SimulatedNodeWorld:
                 self._settings,
                 new_uuid=self._new_uuid,
                 clock=self.now_ms,
-                say=self._say,
+                log_event=self._log_event,
             )
             self._compare(self.node)
         except ProcessEnds:
@@ -277,10 +277,10 @@ class SimulatedNodeWorld:
         ends = " ".join(f"{one.topic}-{one.partition}:{one.log.end_offset}" for one in node.broker.replicas)
         self.trace.note("node", "holds", ends)
 
-    def _say(self, kind: str, sentence: str) -> None:
-        self.trace.note("node", kind, sentence)
-        if _OWN_FAULT in sentence:
-            self._fail(InvariantViolation(f"fault: {sentence}"))
+    def _log_event(self, kind: str, message: str) -> None:
+        self.trace.note("node", kind, message)
+        if _OWN_FAULT in message:
+            self._fail(InvariantViolation(f"fault: {message}"))
 
     def _end_node(self, how: str) -> None:
         node = self.node

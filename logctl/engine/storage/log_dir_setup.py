@@ -27,9 +27,10 @@ STANDALONE: Final = "standalone"
 
 
 class LogDirSetup:
-    """`paths`: every directory once, that of the metadata log first. `say(kind, sentence)` writes to the node's log."""
+    """`paths`: every directory once, that of the metadata log first. `log_event(kind, message)` writes to the node's
+    log."""
 
-    def __init__(self, settings: Settings, disk: Disk, say: Callable[[str, str], None]) -> None:
+    def __init__(self, settings: Settings, disk: Disk, log_event: Callable[[str, str], None]) -> None:
         """Raises UsageError when the settings have no node.id or no directories."""
         if not {"node.id", "broker.id"} & set(settings.given):
             raise UsageError("node.id is not set", "give each node of the cluster a unique id, for example node.id=1")
@@ -40,7 +41,7 @@ class LogDirSetup:
         self._node_id = settings.node_id
         self._settings = settings
         self._disk = disk
-        self._say = say
+        self._log_event = log_event
         self._locks: list[int] = []
 
     def lock(self) -> None:

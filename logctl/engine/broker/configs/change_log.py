@@ -66,7 +66,7 @@ def _of_resource(
             without_effect += _objections(resource, name, after[name], about)
     if changes and not new:
         yield f"Settings of {whose} changed: {', '.join(changes)}"
-    yield from (f"{sentence} ({whose})" for sentence in without_effect)
+    yield from (f"{message} ({whose})" for message in without_effect)
 
 
 def called(resource: Resource) -> str:

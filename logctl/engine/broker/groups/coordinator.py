@@ -39,7 +39,7 @@ LOAD_BYTES_PER_TICK: Final = 256 << 10
 
 
 class GroupCoordinator:
-    """See above. `fresh_id` answers sixteen new random bytes; `say(kind, sentence)` writes to the node's log."""
+    """See above. `fresh_id` answers sixteen new random bytes; `log_event(kind, message)` writes to the node's log."""
 
     def __init__(
         self,
@@ -48,7 +48,7 @@ class GroupCoordinator:
         replicas: ReplicaManager,
         waiting: DelayedOperationPurgatory,
         fresh_id: Callable[[], bytes],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
     ) -> None:
         self.settings = GroupSettings.read(settings, self._overrides)
         self._source = settings
@@ -56,7 +56,7 @@ class GroupCoordinator:
         self._replicas = replicas
         self._waiting = waiting
         self._fresh_id = fresh_id
-        self._say = say
+        self._log_event = log_event
         self._default_partitions = settings.integer("offsets.topic.num.partitions")
         self._codec = settings.integer("offsets.topic.compression.codec")
         self._answer_timeout_ms = settings.integer("offsets.commit.timeout.ms")
@@ -125,7 +125,7 @@ class GroupCoordinator:
             replica,
             self._new_shard,
             self._waiting,
-            lambda said: self._say("groups", said),
+            lambda said: self._log_event("groups", said),
             codec=self._codec,
             answer_timeout_ms=self._answer_timeout_ms,
         )
@@ -175,7 +175,9 @@ class GroupCoordinator:
     def _check_writes(self, coordinator: CoordinatorPartition) -> None:
         """Before anything else is written or concluded: does the log hold what the shard says?"""
         if coordinator.has_lost_writes and not coordinator.replica.refusal:
-            self._say("groups", f"A write to {OFFSETS_TOPIC}-{coordinator.partition} was lost; reloading its groups")
+            self._log_event(
+                "groups", f"A write to {OFFSETS_TOPIC}-{coordinator.partition} was lost; reloading its groups"
+            )
             coordinator.start_over(self._now_ms, errors.COORDINATOR_NOT_AVAILABLE)
             self._loading[coordinator.partition] = None
 
@@ -253,7 +255,7 @@ class GroupCoordinator:
                 left -= coordinator.load(now_ms)
             except (DiskFault, WireError) as error:
                 said = f"{OFFSETS_TOPIC}-{partition} cannot be loaded, and its groups are not served: {error}"
-                self._say("groups", said)
+                self._log_event("groups", said)
                 self._close(partition, now_ms)
             else:
                 if not coordinator.loading:

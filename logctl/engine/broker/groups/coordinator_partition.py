@@ -68,7 +68,7 @@ class _Release(DelayedOperation):
 
 
 class CoordinatorPartition:
-    """See above. `say(sentence)` writes to the node's log. `codec` is `offsets.topic.compression.codec`,
+    """See above. `log_event(message)` writes to the node's log. `codec` is `offsets.topic.compression.codec`,
     `answer_timeout_ms` is `offsets.commit.timeout.ms`: how long an answer waits for the disk before it says that it
     does not know."""
 
@@ -77,7 +77,7 @@ class CoordinatorPartition:
         replica: Replica,
         new_shard: Callable[[], Shard],
         waiting: DelayedOperationPurgatory,
-        say: Callable[[str], None],
+        log_event: Callable[[str], None],
         *,
         codec: int = 0,
         answer_timeout_ms: int = 5_000,
@@ -87,7 +87,7 @@ class CoordinatorPartition:
         self.deleted_topics: set[str] = set()
         self._new_shard = new_shard
         self._waiting = waiting
-        self._say = say
+        self._log_event = log_event
         self._codec = compression.NAMES[codec]
         self._answer_timeout_ms = answer_timeout_ms
         self._due: deque[_Due] = deque()
@@ -133,13 +133,17 @@ class CoordinatorPartition:
             try:
                 self.shard.replay_record(record.key, record.value, now_ms, producer_id)
             except (MalformedMessage, ValueError) as error:
-                self._say(f"{OFFSETS_TOPIC}-{self.partition}: skipped the record at offset {record.offset}: {error}")
+                self._log_event(
+                    f"{OFFSETS_TOPIC}-{self.partition}: skipped the record at offset {record.offset}: {error}"
+                )
 
     def _begin(self, now_ms: int) -> None:
         self.loading = False
         if self._loaded_records:
             groups = len(self.shard.groups)
-            self._say(f"{OFFSETS_TOPIC}-{self.partition} is loaded: {self._loaded_records} records, {groups} groups")
+            self._log_event(
+                f"{OFFSETS_TOPIC}-{self.partition} is loaded: {self._loaded_records} records, {groups} groups"
+            )
         result = CoordinatorResult(now_ms)
         self.shard.loaded(result)
         self.shard.forget_foreign_topics(result)
@@ -181,7 +185,7 @@ class CoordinatorPartition:
                 self._append(encoded, result.now_ms)
             except WireError as error:
                 code = _FROM_LOG.get(error.code, error.code)
-                self._say(f"A write to {OFFSETS_TOPIC}-{self.partition} failed ({error}); reloading its groups")
+                self._log_event(f"A write to {OFFSETS_TOPIC}-{self.partition} failed ({error}); reloading its groups")
                 for reply, _ in result.answers:
                     reply.fail(code)
                 self.start_over(result.now_ms, code)

@@ -247,7 +247,7 @@ def _failed(index: int, error: WireError) -> PartitionProduceResponse:
         index,
         error.code,
         base_offset=-1,
-        record_errors=[BatchIndexAndErrorMessage(place, sentence) for place, sentence in several],
+        record_errors=[BatchIndexAndErrorMessage(place, message) for place, message in several],
         error_message=error.message,
     )
 
@@ -301,7 +301,9 @@ def _unanswered(broker: Broker, request: Request[ProduceRequest], outcomes: list
         if outcome.replica is None:
             peer, why = request.peer, errors.describe(outcome.answer.error_code).name
             address = f"{peer.host}:{peer.port}"
-            broker.say("connection", f"Closed the connection of {address}: it produced with acks=0, and got {why}")
+            broker.log_event(
+                "connection", f"Closed the connection of {address}: it produced with acks=0, and got {why}"
+            )
             return None
     replicas = [outcome.replica for outcome in outcomes]
 

@@ -67,7 +67,7 @@ class BrokerLifecycle:
         open_logs: Callable[[], Iterator[None]],
         on_unfenced: Callable[[], None],
         on_fatal: Callable[[str], None],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         offline_dirs: Callable[[], list[bytes]] = list,
         cordoned_dirs: Callable[[], list[bytes]] = list,
         is_ready: Callable[[], bool] = lambda: True,
@@ -82,7 +82,7 @@ class BrokerLifecycle:
         self._open_logs = open_logs
         self._on_unfenced = on_unfenced
         self._on_fatal = on_fatal
-        self._say = say
+        self._log_event = log_event
         self._offline_dirs = offline_dirs
         self._cordoned_dirs = cordoned_dirs
         self._is_ready = is_ready
@@ -173,7 +173,7 @@ class BrokerLifecycle:
         """Logged once. The session of a broker that has crashed expires soon."""
         if not self._is_duplicate:
             self._is_duplicate = True
-            self._say(
+            self._log_event(
                 "controller",
                 f"Broker {self._registration.broker_id} is already registered and has a live session: this node waits "
                 "until that session ends. If another node runs with this node.id, stop one of them",

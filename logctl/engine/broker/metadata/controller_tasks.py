@@ -38,13 +38,13 @@ _PROBE_INTERVAL_MS: Final = 100
 class ControllerTasks:
     """Does nothing while this node does not lead the quorum."""
 
-    def __init__(self, metadata: MetadataLog, settings: NodeSettings, say: Callable[[str, str], None]) -> None:
+    def __init__(self, metadata: MetadataLog, settings: NodeSettings, log_event: Callable[[str, str], None]) -> None:
         self.probe: Callable[[int], None] = lambda broker_id: None
         """Keeps a connection to a broker; `connection_refused` is called when its process has ended."""
         self.sessions = Sessions(settings.integer("broker.session.timeout.ms"))
         self._metadata = metadata
         self._settings = settings
-        self._say = say
+        self._log_event = log_event
         self._epoch = -1
         self._ticked_ms = 0
         self._probed_brokers: object = None
@@ -138,18 +138,18 @@ class ControllerTasks:
 
     def _end_session(self, broker_id: int, reason: str) -> None:
         self.sessions.forget(broker_id)
-        self._say("controller", f"{reason}: the broker is fenced")
+        self._log_event("controller", f"{reason}: the broker is fenced")
         self._decide(partial(_fence, broker_id))
 
     def _rebalanced(self, decision: Decision[Any]) -> None:
         if decision.response:
-            self._say("controller", f"{decision.response} partitions are led by their preferred replica again")
+            self._log_event("controller", f"{decision.response} partitions are led by their preferred replica again")
         if decision.response == MOST_AT_ONCE:
             self._rebalance_ms = self._metadata.clock() + _CONTINUE_MS
 
     def _elected(self, decision: Decision[Any]) -> None:
         if decision.response:
-            self._say("controller", f"Elected leaders for {decision.response} leaderless partitions")
+            self._log_event("controller", f"Elected leaders for {decision.response} leaderless partitions")
         if decision.response == MOST_AT_ONCE:
             self._unclean_election_ms = self._metadata.clock() + _CONTINUE_MS
 
@@ -161,7 +161,7 @@ class ControllerTasks:
         try:
             self._metadata.decide(decide, done)
         except WireError as error:
-            self._say("controller", f"A periodic controller task failed: {error.message}")
+            self._log_event("controller", f"A periodic controller task failed: {error.message}")
 
 
 def _fence(broker_id: int, controller: Controller) -> Decision[Any]:

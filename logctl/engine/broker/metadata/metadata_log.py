@@ -482,7 +482,7 @@ class MetadataLog:
     def _do(self, ready: Ready) -> None:
         if ready.state is not None:
             self._disk.write_file(f"{self._path}/{STATE_FILE}", self._encoded(ready.state))
-        self.notes += [sentence[0].upper() + sentence[1:] for sentence in ready.log_lines]
+        self.notes += [message[0].upper() + message[1:] for message in ready.log_lines]
         if ready.leader_change is not None:
             self._take_office(ready.leader_change)
         self.outbox += ready.messages

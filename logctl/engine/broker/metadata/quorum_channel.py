@@ -104,9 +104,9 @@ class QuorumChannel:
         *,
         clock: Callable[[], int],
         reply: Callable[[Request[Any], Message], None],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         addresses: Addresses | None = None,
-        on_fatal: Callable[[str], None] = lambda sentence: None,
+        on_fatal: Callable[[str], None] = lambda message: None,
     ) -> None:
         self._metadata = metadata
         self.addresses = addresses or Addresses(metadata)
@@ -114,7 +114,7 @@ class QuorumChannel:
         self._transport = transport
         self._clock = clock
         self._reply = reply
-        self._say = say
+        self._log_event = log_event
         self._asked: tuple[int, int] | None = None
         self._ask_from_ms = 0
         self._snapshot: _Download | None = None
@@ -134,7 +134,7 @@ class QuorumChannel:
         for envelope in outbox:
             self._send(envelope)
         for note in metadata.notes:
-            self._say("metadata", note)
+            self._log_event("metadata", note)
         metadata.notes.clear()
         self._answer_waiting(now_ms)
         self._ask_for_more(now_ms)
@@ -212,18 +212,18 @@ class QuorumChannel:
             named = dict.fromkeys(f"{at.host}:{at.port}" for at in found if at is not None)
             self._complain(f"No leader of the quorum found; still trying {', '.join(named)}")
 
-    def _complain(self, sentence: str) -> None:
-        if sentence and sentence != self._complained:
-            self._complained = sentence
-            self._say("quorum", sentence)
+    def _complain(self, message: str) -> None:
+        if message and message != self._complained:
+            self._complained = message
+            self._log_event("quorum", message)
 
     def _note_refusal(self, node_id: int, code: int) -> None:
         """Log once that a node does not belong to this quorum."""
         who = f"node {node_id}"
         if node_id < NO_NODE and (at := self.addresses.find(node_id)) is not None:
             who = f"the node at {at.host}:{at.port}"
-        sentence = _DISAGREEMENTS.get(code, "").format(who=who)
-        self._complain(sentence[:1].upper() + sentence[1:])
+        message = _DISAGREEMENTS.get(code, "").format(who=who)
+        self._complain(message[:1].upper() + message[1:])
 
     def _learn(self, response: Any) -> None:
         """Remember the addresses in a response."""
@@ -279,10 +279,10 @@ class QuorumChannel:
             self._metadata.take(leader, reply)
         except DivergedBelowCommit as contradiction:
             self._stopped = True
-            self._say("metadata", f"The metadata log is not followed any more: {contradiction}")
+            self._log_event("metadata", f"The metadata log is not followed any more: {contradiction}")
         except DiskFault as fault:
             self._ask_from_ms = self._clock() + _RETRY_MS
-            self._say("disk", f"Could not store metadata fetched from the leader: {fault.message}")
+            self._log_event("disk", f"Could not store metadata fetched from the leader: {fault.message}")
             self._metadata.on_flush_failed(fault)
 
     def _download(self) -> None:
@@ -306,7 +306,7 @@ class QuorumChannel:
             return
         self._snapshot = self._asked = None
         self._metadata.install(download.snapshot, bytes(download.data))
-        self._say("metadata", f"Loaded the leader's snapshot {download.snapshot.file_name}")
+        self._log_event("metadata", f"Loaded the leader's snapshot {download.snapshot.file_name}")
 
     # ---- coming in ----
 

@@ -53,13 +53,13 @@ class VoterChanges:
         addresses: Addresses,
         transport: Transport,
         cluster_id: str,
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
     ) -> None:
         self._metadata = metadata
         self._addresses = addresses
         self._transport = transport
         self._cluster_id = cluster_id
-        self._say = say
+        self._log_event = log_event
         self._asking = False
         self._told: dict[int, VoterNode] = {}
         self._told_epoch = -1
@@ -246,7 +246,7 @@ class VoterChanges:
         self._waiting = (metadata.clock() + timeout_ms, done) if timeout_ms > 0 and not at_once else None
 
         def committed() -> None:
-            self._say("quorum", f"The voters are now {', '.join(map(str, metadata.raft.voters))}")
+            self._log_event("quorum", f"The voters are now {', '.join(map(str, metadata.raft.voters))}")
             finish(None)
 
         def finish(refusal: WireError | None) -> None:

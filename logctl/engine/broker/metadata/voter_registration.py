@@ -44,7 +44,7 @@ class VoterRegistration:
         auto_join: bool | None,
         is_serving: Callable[[], bool],
         new_id: Callable[[], bytes],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         is_broker: bool = True,
     ) -> None:
         self._metadata = metadata
@@ -54,7 +54,7 @@ class VoterRegistration:
         self._auto_join = auto_join
         self._is_serving = is_serving
         self._incarnation_id = new_id()
-        self._say = say
+        self._log_event = log_event
         self._is_broker = is_broker
         self._in_flight = False
         self._due_ms = 0
@@ -102,7 +102,7 @@ class VoterRegistration:
     def _note(self, refusal: str) -> None:
         if refusal and refusal != self._last_refusal:
             self._last_refusal = refusal
-            self._say("quorum", f"This node is not added as a voter yet: {refusal}")
+            self._log_event("quorum", f"This node is not added as a voter yet: {refusal}")
 
     def _own(self) -> VoterNode:
         raft = self._metadata.raft
@@ -149,7 +149,7 @@ class VoterRegistration:
         if former is not None:
             if not self._replaces:
                 self._replaces = True
-                self._say("quorum", "This node is a voter with a lost directory: registering its new directory")
+                self._log_event("quorum", "This node is a voter with a lost directory: registering its new directory")
             return RemoveRaftVoterRequest(
                 cluster_id=self._cluster_id, voter_id=own.node_id, voter_directory_id=former.directory_id
             )

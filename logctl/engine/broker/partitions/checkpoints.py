@@ -43,12 +43,12 @@ class LogCheckpoints:
         directories: Sequence[LogDir],
         locations: Mapping[tuple[str, int], ReplicaLocation],
         appends: Appends,
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
     ) -> None:
         self._directories = directories
         self._locations = locations
         self._appends = appends
-        self._say = say
+        self._log_event = log_event
         self._waiting: deque[ReplicaLocation] | None = None
         """Those that this round has not come to; None between two rounds."""
         self._left_out: set[LogDir] = set()
@@ -96,7 +96,7 @@ class LogCheckpoints:
             act(directory)
         except DiskFault as fault:
             self._left_out.add(directory)
-            self._say("disk", f"{fault.message}. {fault.hint}")
+            self._log_event("disk", f"{fault.message}. {fault.hint}")
 
     def save_recovery_points(self, cut: Iterable[Replica]) -> list[tuple[Replica, DiskFault]]:
         """Logs were cut: lower their checkpoints at once, before anything is appended to them.

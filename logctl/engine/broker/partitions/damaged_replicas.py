@@ -56,13 +56,13 @@ class DamagedReplicas:
         node_id: int,
         replicas: ReplicaManager,
         config_of: Callable[[str], LogConfig],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
     ) -> None:
         """`config_of` answers what holds for the logs of a topic."""
         self._node_id = node_id
         self._replicas = replicas
         self._config_of = config_of
-        self._say = say
+        self._log_event = log_event
         self._waiting: dict[Replica, None] = {}
         """No other replica is in sync yet."""
         self._told: dict[Replica, None] = {}
@@ -89,7 +89,7 @@ class DamagedReplicas:
             return  # its directory fails: that is said, and done about, elsewhere
         if damage:
             self._waiting[replica] = None
-            self._say(
+            self._log_event(
                 "recovery",
                 f"{replica.log.name} is damaged: {damage}. It will be copied again once another replica is in sync",
             )
@@ -98,7 +98,7 @@ class DamagedReplicas:
     def found_short(self, replica: Replica) -> None:
         """Its log was opened late, and lacks records."""
         name = f"{replica.topic}-{replica.partition}"
-        self._say("recovery", f"{name} {_SHORT}: it will be copied again before it is served")
+        self._log_event("recovery", f"{name} {_SHORT}: it will be copied again before it is served")
         replica.fence()
         self._tell(replica)
 

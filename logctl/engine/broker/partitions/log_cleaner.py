@@ -128,7 +128,7 @@ class _Survey:
 class LogCleaner:
     """The compaction of all logs of a node."""
 
-    def __init__(self, replicas: ReplicaManager, say: Callable[[str, str], None]) -> None:
+    def __init__(self, replicas: ReplicaManager, log_event: Callable[[str, str], None]) -> None:
         self.settings = CleanerSettings()
         self.run: Callable[[CleaningTask], None] = self._run_here
         """Lets a round go on, and tells `returned` about it."""
@@ -140,7 +140,7 @@ class LogCleaner:
         self.offsets_segment_bytes = 8 << 20
         """How large a segment of `__consumer_offsets` becomes."""
         self._replicas = replicas
-        self._say = say
+        self._log_event = log_event
         self._triggered: dict[Replica, int] = {}
         """The offset up to which cleaning of a log was requested."""
         self._survey: _Survey | None = None
@@ -354,7 +354,9 @@ class LogCleaner:
             del self._triggered[replica]
         self._due_ms = self._all_due_ms = now_ms
         sizes = f"{stats.before_bytes} bytes reduced to {stats.after_bytes}"
-        self._say("compaction", f"{task.log.name} is compacted up to offset {end_offset}: {sizes} in {took_ms} ms")
+        self._log_event(
+            "compaction", f"{task.log.name} is compacted up to offset {end_offset}: {sizes} in {took_ms} ms"
+        )
 
     def _fail(self, task: CleaningTask, problem: DiskFault | WireError, now_ms: int) -> None:
         self._abandon(task)
@@ -365,7 +367,7 @@ class LogCleaner:
             pause_ms, again = _NEVER_MS, f"run `logctl compact trigger {task.replica.topic}` to retry"
         self._triggered.pop(task.replica, None)
         self.failures[task.replica] = CleaningFailure(problem.message, now_ms + pause_ms, pause_ms)
-        self._say("compaction", f"{task.log.name} cannot be compacted: {problem.message}; {again}")
+        self._log_event("compaction", f"{task.log.name} cannot be compacted: {problem.message}; {again}")
         if isinstance(problem, DamagedSegment) and task.replica.size > 1:
             self._replicas.damages.found(DamagedReplica(task.replica, problem.suspicion))
 
@@ -375,7 +377,7 @@ class LogCleaner:
         try:
             task.cleaning.abandon()
         except DiskFault as fault:
-            self._say("disk", f"{fault.message}. {fault.hint}")
+            self._log_event("disk", f"{fault.message}. {fault.hint}")
 
     def _end(self, task: CleaningTask) -> None:
         self.task = None

@@ -70,14 +70,14 @@ class LogDirMoves:
         disk: Disk,
         files: OpenFiles,
         appends: Appends,
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         new_id: Callable[[], bytes],
         arrived: Callable[[LogDirMove, Log, int], None],
     ) -> None:
         self._disk = disk
         self._files = files
         self._appends = appends
-        self._say = say
+        self._log_event = log_event
         self._new_id = new_id
         self._arrived = arrived
         self._moves: dict[Replica, LogDirMove] = {}
@@ -108,7 +108,7 @@ class LogDirMoves:
         log = self._open(replica, path, now_ms, start_offset=None)
         self._moves[replica] = LogDirMove(replica, source, target, log)
         self._due_ms = now_ms
-        self._say("move", f"Moving {place.folder} from {source.path} to {target.path}")
+        self._log_event("move", f"Moving {place.folder} from {source.path} to {target.path}")
 
     def _open(self, replica: Replica, path: str, now_ms: int, start_offset: int | None) -> Log:
         return Log.open(
@@ -135,7 +135,7 @@ class LogDirMoves:
             move.log.close(clean=False)
             remove_tree(self._disk, retire_directory(self._disk, move.log.path, self._new_id().hex()))
         except DiskFault as fault:
-            self._say("disk", f"{fault.message}. {fault.hint}")
+            self._log_event("disk", f"{fault.message}. {fault.hint}")
 
     def source_was_cut(self, replica: Replica) -> None:
         """The log ends earlier than before, or begins anew: so does its copy, before anything else is written."""
@@ -147,7 +147,7 @@ class LogDirMoves:
             if copy.end_offset > source.written_end:
                 copy.truncate_to(source.written_end)
         except DiskFault as fault:
-            self._say("move", f"Cannot move {move.place.folder} to {move.target.path}: {fault.message}")
+            self._log_event("move", f"Cannot move {move.place.folder} to {move.target.path}: {fault.message}")
             self.cancel(replica)
         move.unflushed, move.marked_end = 0, min(move.marked_end, copy.end_offset)
 
@@ -156,7 +156,9 @@ class LogDirMoves:
         for move in self.all():
             if directory in (move.source, move.target):
                 del self._moves[move.replica]
-                self._say("move", f"Cannot move {move.place.folder} to {move.target.path}: {directory.path} failed")
+                self._log_event(
+                    "move", f"Cannot move {move.place.folder} to {move.target.path}: {directory.path} failed"
+                )
 
     def close(self) -> None:
         """The node stops; the copies are left in order, and the moves are begun anew at the next start."""
@@ -164,7 +166,7 @@ class LogDirMoves:
             try:
                 move.log.close(clean=True)
             except DiskFault as fault:
-                self._say("disk", f"{fault.message}. {fault.hint}")
+                self._log_event("disk", f"{fault.message}. {fault.hint}")
         self._moves.clear()
 
     # Copying.
@@ -181,7 +183,7 @@ class LogDirMoves:
             try:
                 self._advance(move, now_ms)
             except (DiskFault, WireError) as problem:
-                self._say("move", f"Cannot move {move.place.folder} to {move.target.path}: {problem.message}")
+                self._log_event("move", f"Cannot move {move.place.folder} to {move.target.path}: {problem.message}")
                 self.cancel(move.replica)
 
     def _may_copy(self, now_ms: int) -> bool:
@@ -248,4 +250,4 @@ class LogDirMoves:
         assert log.end_offset == replica.log.end_offset, "the copy has every record"
         del self._moves[replica]
         self._arrived(move, log, now_ms)
-        self._say("move", f"{move.place.folder} has moved from {move.source.path} to {move.target.path}")
+        self._log_event("move", f"{move.place.folder} has moved from {move.source.path} to {move.target.path}")

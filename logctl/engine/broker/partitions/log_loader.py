@@ -55,20 +55,20 @@ class LogSettings(NamedTuple):
 
 
 class LogLoader:
-    """`configs_of(image, topic)` answers the settings that hold; `say` and `new_id` are the node's."""
+    """`configs_of(image, topic)` answers the settings that hold; `log_event` and `new_id` are the node's."""
 
     def __init__(
         self,
         disk: Disk,
         files: OpenFiles,
         configs_of: Callable[[Image, str], LogConfig],
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         new_id: Callable[[], bytes],
     ) -> None:
         self._disk = disk
         self._files = files
         self._configs_of = configs_of
-        self._say = say
+        self._log_event = log_event
         self._new_id = new_id
         self._image = Image()
         self._configs: dict[str, LogConfig] = {}
@@ -121,7 +121,7 @@ class LogLoader:
         except DiskFault:
             return False  # opening the log reports the fault
         for note in notes:
-            self._say("recovery", note)
+            self._log_event("recovery", note)
         return known not in (None, topic_id)
 
     def may_wait(self, place: LogPosition, directory: LogDir, *, found: bool) -> bool:
@@ -196,7 +196,7 @@ class LogLoader:
         directory.save_corrections()
         prepare(self._disk, path, topic_id, notes)
         for note in notes:
-            self._say("recovery", note)
+            self._log_event("recovery", note)
 
     def set_aside(self, place: LogPosition, directory: LogDir, why: str) -> None:
         """Rename a log's folder so that it is not taken for one, and write that to the node's log."""
@@ -204,10 +204,10 @@ class LogLoader:
         try:
             self._disk.rename(directory.path_of(place), target)
         except DiskFault as fault:
-            self._say("disk", f"{fault.message}. {fault.hint}")
+            self._log_event("disk", f"{fault.message}. {fault.hint}")
             return
         directory.forget(place)
-        self._say("recovery", f"{place.folder} {why}: it was set aside as {target}")
+        self._log_event("recovery", f"{place.folder} {why}: it was set aside as {target}")
 
     def keep_damaged(self, place: LogPosition, directory: LogDir) -> None:
         """The log has moved away, and its folder is about to go: keep what was set aside. Raises DiskFault."""
@@ -218,12 +218,12 @@ class LogLoader:
             self._disk.mkdirs(target)
             for name in names:
                 self._disk.rename(f"{path}/{name}", f"{target}/{name}")
-            self._say("recovery", f"{place.folder} moved away; its damaged files are kept in {target}")
+            self._log_event("recovery", f"{place.folder} moved away; its damaged files are kept in {target}")
 
     def log_notes(self, log: Log) -> None:
         """What recovery, or the log's own care since then, has to say."""
         for note in log.notes:
-            self._say("recovery", f"{log.name}: {note}")
+            self._log_event("recovery", f"{log.name}: {note}")
         log.notes.clear()
 
     def size_bytes(self, place: LogPosition, directory: LogDir) -> int:

@@ -28,12 +28,12 @@ class LogRetention:
         locations: Mapping[tuple[str, int], ReplicaLocation],
         loader: LogLoader,
         waiting: DelayedOperationPurgatory,
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
     ) -> None:
         self._locations = locations
         self._loader = loader
         self._waiting = waiting
-        self._say = say
+        self._log_event = log_event
         self._unchecked: deque[Replica] = deque()
         self._with_deleted_files: dict[Log, None] = {}
 
@@ -80,12 +80,12 @@ class LogRetention:
         try:
             log.roll_if_due(now_ms)
             log.note_committed(replica.high_watermark)
-            for sentence in log.apply_retention(now_ms, replica.high_watermark):
-                self._say("retention", sentence)
+            for message in log.apply_retention(now_ms, replica.high_watermark):
+                self._log_event("retention", message)
             log.expire_producers(now_ms)
             is_done = not log.is_reading_timestamps
         except DiskFault as fault:
-            self._say("disk", f"{fault.message}. {fault.hint}")
+            self._log_event("disk", f"{fault.message}. {fault.hint}")
             is_done = True
         if log.start_offset != start_offset:
             self._waiting.stir(replica)
@@ -99,6 +99,6 @@ class LogRetention:
             try:
                 log.purge_deleted(now_ms)
             except DiskFault as fault:
-                self._say("disk", f"{fault.message}. {fault.hint}")
+                self._log_event("disk", f"{fault.message}. {fault.hint}")
             else:
                 self.purge_later(log)

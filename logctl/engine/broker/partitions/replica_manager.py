@@ -50,7 +50,7 @@ Result = TypeVar("Result")
 
 
 class ReplicaManager:
-    """All replicas of this node. `say(kind, sentence)` writes to the node's log; `new_id` answers sixteen fresh
+    """All replicas of this node. `log_event(kind, message)` writes to the node's log; `new_id` answers sixteen fresh
     bytes."""
 
     def __init__(
@@ -62,7 +62,7 @@ class ReplicaManager:
         *,
         appends: Appends,
         waiting: DelayedOperationPurgatory,
-        say: Callable[[str, str], None],
+        log_event: Callable[[str, str], None],
         new_id: Callable[[], bytes],
     ) -> None:
         self.directories = list(directories)
@@ -72,25 +72,25 @@ class ReplicaManager:
         self._rules = rules
         self._appends = appends
         self._waiting = waiting
-        self._say = say
+        self._log_event = log_event
         self.new_id = new_id
         self._by_name: dict[tuple[str, int], ReplicaLocation] = {}
         self._by_id: dict[tuple[bytes, int], Replica] = {}
-        self._openings = LogLoader(disk, self._files, self._config, say, new_id)
+        self._openings = LogLoader(disk, self._files, self._config, log_event, new_id)
         self._now_ms = 0
         self._unmade: dict[Replica, None] = {}
         """Replicas whose folder does not exist yet."""
         self._removals: list[tuple[int, str]] = []
-        self.retention = LogRetention(self._by_name, self._openings, waiting, say)
-        self.moves = LogDirMoves(disk, self._files, appends, say, new_id, self._moved)
+        self.retention = LogRetention(self._by_name, self._openings, waiting, log_event)
+        self.moves = LogDirMoves(disk, self._files, appends, log_event, new_id, self._moved)
         self.unreported: dict[tuple[bytes, int], bytes] = {}
         """(topic id, partition) -> directory id of replicas that lie where the image does not have them yet."""
         self.losses = LostReplicas(node_id)
         self.config_of = self._openings.config
-        self.damages = DamagedReplicas(node_id, self, self.config_of, say)
+        self.damages = DamagedReplicas(node_id, self, self.config_of, log_event)
         self.changed_roles: dict[Replica, None] | None = None
         """Replicas with another leader than before, or removed ones, for the `IsrManager`."""
-        self.notes = LogCheckpoints(self.directories, self._by_name, appends, say)
+        self.notes = LogCheckpoints(self.directories, self._by_name, appends, log_event)
         self.is_started = False
         self._retention_due_ms = 0
         self._checkpoint_due_ms = 0
@@ -126,12 +126,14 @@ class ReplicaManager:
         lying = self._openings.find(self.directories, image, self._node_id)
         for directory in self.directories:
             if not directory.clean and sum(one is directory for one in lying.values()) > _PORTION:
-                directory.is_synced = self._or_say(partial(sync_volume, self._disk, directory.path)) or False
+                directory.is_synced = (
+                    self._run_logging_faults(partial(sync_volume, self._disk, directory.path)) or False
+                )
         for directory in self.directories:
             for path in directory.leaving():
                 heappush(self._removals, (now_ms, path))
             for note in directory.notes:
-                self._say("recovery", note)
+                self._log_event("recovery", note)
         mine = (
             (topic, number, partition)
             for topic in image.topics.values()
@@ -158,11 +160,11 @@ class ReplicaManager:
         self._openings.follow(delta.new)
         for topic in delta.created:
             opened = self._apply_partitions(topic, {})
-            self._say("topic", f"Created {topic.name} with {_count(opened, 'partition')} on this node")
+            self._log_event("topic", f"Created {topic.name} with {_count(opened, 'partition')} on this node")
         for before, after in delta.changed:
             opened = self._apply_partitions(after, before.partitions)
             if opened:
-                self._say("topic", f"{after.name} got {_count(opened, 'more partition')} on this node")
+                self._log_event("topic", f"{after.name} got {_count(opened, 'more partition')} on this node")
         if delta.configs:
             self._apply_configs(delta)
         self._save_corrections()
@@ -210,7 +212,7 @@ class ReplicaManager:
     def _take_office(self, replica: Replica, partition: PartitionRegistration) -> None:
         if partition.leader == self._node_id:
             if replica.leader_id != self._node_id and replica.awake:
-                self._or_say(partial(_take_back, replica))
+                self._run_logging_faults(partial(_take_back, replica))
             replica.lead(self._node_id, partition, self._now_ms)
         else:
             replica.follow(partition)
@@ -235,7 +237,7 @@ class ReplicaManager:
                     try:
                         self.move(location.replica, directory, now_ms)
                     except DiskFault as fault:
-                        self._say("disk", f"{fault.message}. {fault.hint}")
+                        self._log_event("disk", f"{fault.message}. {fault.hint}")
 
     def _open(self, topic: TopicImage, number: int, partition: PartitionRegistration, found: LogDir | None) -> None:
         """Take up a partition; its log is opened now only where that cannot wait."""
@@ -291,13 +293,13 @@ class ReplicaManager:
         """After a failure the next folder that is made in the directory tries again."""
         for directory in self.directories:
             if not directory.failed:
-                self._or_say(directory.save_corrections)
+                self._run_logging_faults(directory.save_corrections)
 
     def _report_loss(self, location: ReplicaLocation) -> None:
         key = location.replica.topic_id, location.replica.partition
         self.losses.add(key)
         self.unreported[key] = LOST_DIRECTORY
-        self._say(
+        self._log_event(
             "recovery",
             f"{location.place.folder} has lost data: this replica cannot lead until it is copied from another",
         )
@@ -330,7 +332,7 @@ class ReplicaManager:
             raise WireError(errors.KAFKA_STORAGE_ERROR, fault.message) from fault
 
     def _refuse(self, location: ReplicaLocation, fault: DiskFault) -> None:
-        self._say("disk", f"{location.place.folder} is not served: {fault.message}. {fault.hint}")
+        self._log_event("disk", f"{location.place.folder} is not served: {fault.message}. {fault.hint}")
         self.fail(location.directory, fault)
 
     def _adopt(self, location: ReplicaLocation, partition: PartitionRegistration) -> None:
@@ -396,7 +398,7 @@ class ReplicaManager:
         move.source.held -= 1
         move.target.held += 1
         self.unreported[replica.topic_id, replica.partition] = move.target.directory_id
-        self._or_say(partial(move.target.checkpoint, self.notes.bounds(move.target)))
+        self._run_logging_faults(partial(move.target.checkpoint, self.notes.bounds(move.target)))
 
     def _delete(self, topic: TopicImage, now_ms: int) -> None:
         gone = []
@@ -409,8 +411,8 @@ class ReplicaManager:
         self._openings.forget(topic.name)
         if gone:
             for directory in dict.fromkeys(location.directory for location in gone):
-                self._or_say(partial(self._disk.sync_dir, directory.path))
-            self._say("topic", f"Deleted {topic.name} with {_count(len(gone), 'partition')}")
+                self._run_logging_faults(partial(self._disk.sync_dir, directory.path))
+            self._log_event("topic", f"Deleted {topic.name} with {_count(len(gone), 'partition')}")
 
     def _leave(self, topic: TopicImage, number: int) -> None:
         """Others hold this partition now."""
@@ -418,8 +420,8 @@ class ReplicaManager:
         self._by_id.pop((topic.topic_id, number), None)
         if location is not None:
             self._give_up(location, self._now_ms)
-            self._or_say(partial(self._disk.sync_dir, location.directory.path))
-            self._say("topic", f"{topic.name}-{number} was reassigned to other nodes; removing its local log")
+            self._run_logging_faults(partial(self._disk.sync_dir, location.directory.path))
+            self._log_event("topic", f"{topic.name}-{number} was reassigned to other nodes; removing its local log")
 
     def _begin_anew(self, replica: Replica, partition: PartitionRegistration) -> None:
         """Another leads, and this replica is known not to count: what it has is set aside."""
@@ -427,7 +429,7 @@ class ReplicaManager:
         del self._by_id[replica.topic_id, replica.partition]
         self._close_off(location)
         if replica.awake:
-            self._or_say(partial(replica.log.close, clean=False))
+            self._run_logging_faults(partial(replica.log.close, clean=False))
         self._openings.set_aside(location.place, location.directory, "is damaged and will be copied again")
         topic = TopicImage(replica.topic, replica.topic_id, {})
         self._open(topic, replica.partition, partition, None)
@@ -436,7 +438,7 @@ class ReplicaManager:
         self._close_off(location)
         self.losses.forget((location.replica.topic_id, location.replica.partition))
         delay_ms = self._openings.config(location.replica.topic).file_delete_delay_ms
-        self._or_say(partial(self._retire, location, now_ms + delay_ms))
+        self._run_logging_faults(partial(self._retire, location, now_ms + delay_ms))
 
     def _close_off(self, location: ReplicaLocation) -> None:
         replica, directory = location
@@ -474,7 +476,7 @@ class ReplicaManager:
         fenced = [location.replica for location in self._by_name.values() if location.directory is directory]
         for replica in fenced:
             replica.fence()
-        self._say(
+        self._log_event(
             "disk",
             f"The log directory {directory.path} and its {_count(len(fenced), 'partition')} are offline until the "
             f"node restarts: {fault.message}",
@@ -527,14 +529,14 @@ class ReplicaManager:
             if not self._removals or self._removals[0][0] > now_ms:
                 return
             _, path = heappop(self._removals)
-            self._or_say(partial(remove_tree, self._disk, path))
+            self._run_logging_faults(partial(remove_tree, self._disk, path))
 
-    def _or_say(self, work: Callable[[], Result]) -> Result | None:
+    def _run_logging_faults(self, work: Callable[[], Result]) -> Result | None:
         """Do it; when the disk fails, log the reason."""
         try:
             return work()
         except DiskFault as fault:
-            self._say("disk", f"{fault.message}. {fault.hint}")
+            self._log_event("disk", f"{fault.message}. {fault.hint}")
             return None
 
     def close(self) -> None:
@@ -561,7 +563,7 @@ class ReplicaManager:
                 directory.checkpoint(self.notes.bounds(directory))
             except DiskFault as fault:
                 directory.failed = True
-                self._say("disk", f"{fault.message}. {directory.path} will be recovered at the next start")
+                self._log_event("disk", f"{fault.message}. {directory.path} will be recovered at the next start")
 
 
 def _take_back(replica: Replica) -> None:

@@ -92,7 +92,7 @@ class FetcherContext(Protocol):
     def after_cuts(self, cut: Iterable[Replica]) -> None: ...
     def begins_later(self, replica: Replica) -> None: ...
     def disk_failed(self, replica: Replica, fault: DiskFault) -> None: ...
-    def say(self, sentence: str) -> None: ...
+    def log_event(self, message: str) -> None: ...
 
 
 class FetchPosition(NamedTuple):
@@ -378,7 +378,7 @@ class Fetcher:
             self._node.disk_failed(copied.replica, fault)
         except WireError as error:
             replica = copied.replica
-            self._node.say(
+            self._node.log_event(
                 f"{replica.topic}-{replica.partition} cannot append records from leader {self.leader_id}: {error}"
             )
             self._pause_one(copied, now_ms)
@@ -390,7 +390,9 @@ class Fetcher:
         elif told.error_code:
             if told.error_code == errors.TOPIC_AUTHORIZATION_FAILED and not self._refusal_is_logged:
                 self._refusal_is_logged = True
-                self._node.say(f"Broker {self.leader_id} refuses this follower, whose principal needs CLUSTER_ACTION")
+                self._node.log_event(
+                    f"Broker {self.leader_id} refuses this follower, whose principal needs CLUSTER_ACTION"
+                )
             self._pause_one(copied, now_ms)
         elif told.diverging_epoch.epoch >= 0 or told.diverging_epoch.end_offset >= 0:
             self._truncate_diverged(copied, told.diverging_epoch)
@@ -429,7 +431,7 @@ class Fetcher:
         offset = min(parting.end_offset, own_end) if own_end >= 0 else parting.end_offset
         end = log.end_offset
         if offset < replica.high_watermark:
-            self._node.say(
+            self._node.log_event(
                 f"{replica.topic}-{replica.partition} is truncated to offset {offset}, below the high watermark "
                 f"{replica.high_watermark}: leader {self.leader_id} lacks acknowledged records (an unclean election, "
                 "or a fault)"
@@ -438,13 +440,15 @@ class Fetcher:
         if offset < end:
             self._cut.append(replica)
             name = f"{replica.topic}-{replica.partition}"
-            self._node.say(f"{name} is truncated from offset {end} to {offset}, where leader {self.leader_id} diverges")
+            self._node.log_event(
+                f"{name} is truncated from offset {end} to {offset}, where leader {self.leader_id} diverges"
+            )
 
     def _restart_at(self, replica: Replica, offset: int, now_ms: int) -> None:
         replica.begin_anew(offset, now_ms)
         self._cut.append(replica)
         name = f"{replica.topic}-{replica.partition}"
-        self._node.say(f"{name} restarts at offset {offset}, the log start offset of leader {self.leader_id}")
+        self._node.log_event(f"{name} restarts at offset {offset}, the log start offset of leader {self.leader_id}")
 
 
 _SESSION_GONE: Final = (

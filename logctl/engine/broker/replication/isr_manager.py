@@ -70,7 +70,7 @@ class ReplicationContext(Protocol):
     def throttles(self) -> ReplicationQuotas: ...
     def clock(self) -> int: ...
     @property
-    def say(self) -> Callable[[str, str], None]: ...
+    def log_event(self) -> Callable[[str, str], None]: ...
     def ask_controller(self, message: Message, done: Done) -> None: ...
     def log_dir_failed(self, log: Log, fault: DiskFault) -> None: ...
 
@@ -134,8 +134,8 @@ class IsrManager:
         replica.log.fence(fault)
         self._context.log_dir_failed(replica.log, fault)
 
-    def say(self, sentence: str) -> None:
-        self._context.say("replication", sentence)
+    def log_event(self, message: str) -> None:
+        self._context.log_event("replication", message)
 
     # ---- periodic work ----
 
@@ -232,7 +232,7 @@ class IsrManager:
 
     def _drop(self, replica: Replica, late: list[int], reason: str) -> None:
         assert replica.followers is not None
-        self.say(f"{replica.topic}-{replica.partition}: {', '.join(map(str, late))} {reason}")
+        self.log_event(f"{replica.topic}-{replica.partition}: {', '.join(map(str, late))} {reason}")
         self._want(replica, tuple(one for one in replica.followers.isr if one not in late))
 
     def heard(self, broker_id: int, wait_ms: int) -> None:
