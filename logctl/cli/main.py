@@ -10,6 +10,7 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from importlib import import_module
+from itertools import chain
 from typing import Any, Final
 
 import typer
@@ -29,20 +30,14 @@ COMMANDS: Final = {
     "cluster": "logctl.cli.cluster.cluster",
     "dash": "logctl.cli.dash",
     "observe": "logctl.cli.observe",
-    "topic": "logctl.cli.topic.topic",
     "partition": "logctl.cli.topic.partition",
     "reassign": "logctl.cli.topic.reassign",
-    "logdir": "logctl.cli.topic.logdir",
-    "compact": "logctl.cli.topic.compact",
     "record": "logctl.cli.record.record",
-    "txn": "logctl.cli.txn",
     "group": "logctl.cli.group.group",
     "config": "logctl.cli.config.config",
     "audit": "logctl.cli.audit",
     "completion": "logctl.cli.completion.completion",
     "context": "logctl.cli.context",
-    "user": "logctl.cli.access.user",
-    "token": "logctl.cli.access.token",
     "acl": "logctl.cli.access.acl",
     "quota": "logctl.cli.access.quota",
     "tls": "logctl.cli.access.tls",
@@ -50,7 +45,8 @@ COMMANDS: Final = {
     "playbook": "logctl.cli.playbook",
     "apache": "logctl.cli.apache.link",
 }
-"""First word -> the module whose `register(app)` adds it to the app."""
+"""First word -> the module whose `register(app)` adds it to the app. A noun of `admin/catalogue` needs a module only
+for commands or flags that the shell alone has."""
 
 HEADINGS: Final = {
     "Run nodes": ("up", "down", "node", "engine"),
@@ -81,12 +77,25 @@ def build(arguments: Sequence[str]) -> typer.Typer:
     """The app with what `arguments` can mean: the one command that the first word names, or, for the help of the whole
     and for a word that there is not, every word with its help and nothing behind it."""
     app = _bare()
-    if arguments and arguments[0] in COMMANDS:
-        import_module(COMMANDS[arguments[0]]).register(app)
+    if arguments and arguments[0].isalpha() and _register(app, arguments[0]):
         _keep_only(app, arguments)
     else:
         _name_all(app)
     return app
+
+
+def _register(app: typer.Typer, word: str) -> bool:
+    """Add the command of a first word; False if there is no such command."""
+    if word in COMMANDS:
+        import_module(COMMANDS[word]).register(app)
+        return True
+    from logctl.admin.changes.registry import is_noun
+    from logctl.cli.shell.registered import add_noun
+
+    if not is_noun(word):
+        return False
+    add_noun(app, word)
+    return True
 
 
 def _keep_only(app: typer.Typer, words: Sequence[str]) -> None:
@@ -108,9 +117,11 @@ def _name_of(command: Any) -> str:
 
 def whole() -> typer.Typer:
     """The app with every command."""
+    from logctl.admin.changes.registry import nouns
+
     app = _bare()
-    for module in dict.fromkeys(COMMANDS.values()):
-        import_module(module).register(app)
+    for word in dict.fromkeys(chain(*HEADINGS.values(), COMMANDS, nouns())):
+        _register(app, word)
     return app
 
 

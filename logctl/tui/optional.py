@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from logctl.errors import OperationFailed
 from logctl.tui.data.collect import PolledSource, ReadItems
-from logctl.tui.view import ResourceView
+from logctl.tui.data.sources import read_rows
+from logctl.tui.read_view import ReadView
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -15,18 +16,16 @@ if TYPE_CHECKING:
 _WITHOUT_AUTHORIZER = "SECURITY_DISABLED"
 
 
-def optional_source(
-    name: str, api: str, interval_s: float, read: Callable[[Session], Sequence[Any]]
-) -> PolledSource:
-    """A source that needs an API. Where the cluster does not offer it, there are no items, and the fact `lacking` says
-    so."""
+def optional_source(name: str, api: str, interval_s: float, read: str) -> PolledSource:
+    """The source of a registered read that needs an API. Where the cluster does not offer the API, there are no items,
+    and the fact `lacking` says so."""
 
     def read_or_say(session: Session, visible: Sequence[str]) -> ReadItems:
         from logctl.client.capabilities import CAPABILITIES
         from logctl.client.link import NotOffered
 
         try:
-            return ReadItems(read(session))
+            return read_rows(session, read)
         except NotOffered:
             since = CAPABILITIES[api].since
             return ReadItems((), facts={"lacking": f"this cluster has no {name}, as Apache Kafka does since {since}"})
@@ -38,7 +37,7 @@ def optional_source(
     return PolledSource(name, interval_s, read_or_say)
 
 
-class OptionalView(ResourceView):
+class OptionalView(ReadView):
     """A view whose first source is an `optional_source`."""
 
     def notice(self) -> str:

@@ -218,5 +218,5 @@ def test_the_help_of_a_command_teaches_by_an_example(words: str) -> None:
 def test_a_module_is_loaded_for_the_command_that_was_asked_for_and_no_other() -> None:
     code = "import sys, logctl.cli.main as m; m.build(['topic', 'list']); print(*sorted(sys.modules))"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
-    assert "logctl.cli.topic.topic" in loaded
+    assert "logctl.admin.catalogue.topic" in loaded
     assert not {"logctl.cli.record.record", "logctl.cli.local.up", "logctl.client.connections"} & set(loaded)

@@ -64,10 +64,11 @@ class KillableCommands:
 
 
 def _serve() -> None:
+    import logctl.admin.catalogue.topic
     import logctl.admin.topics.changes
     import logctl.cli.audit
     import logctl.cli.shell.change
-    import logctl.cli.topic.topic  # noqa: F401
+    import logctl.cli.shell.registered  # noqa: F401
 
     for line in sys.stdin:
         child = os.fork()

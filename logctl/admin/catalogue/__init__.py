@@ -1,1 +1,1 @@
-"""Every change that front ends offer: one file for each noun, one function for each verb."""
+"""Every read and change that front ends offer: one file for each noun, one function for each verb."""

@@ -1,16 +1,22 @@
-"""Changes of ACLs."""
+"""List, explain, grant and revoke ACLs."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
+from logctl.admin.access.acl_listing import EXPLAINED, LISTED, acl_item, explained_item
+from logctl.admin.catalogue.read_registry import read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
+    from logctl.admin.access.acl_rules import Filter
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.contexts.session import Session
 
 Names = tuple[str, ...]
 Allowed = Annotated[Names, Argument("The principal that is allowed.", "User:NAME", also=("--allow-principal",))]
@@ -35,6 +41,76 @@ Pattern = Annotated[
     ),
 ]
 Remove = Annotated[bool, Argument("Revoke what the preset grants.")]
+PATTERN_FILTER: Final = Argument(
+    "Resource pattern type of the ACLs; 'match' selects every ACL that affects the resource name.",
+    "any|literal|prefixed|match",
+    aliases=("--resource-pattern-type",),
+)
+
+_ACCESS: Final = ("principal", "deny_principal", "host", "operation", "permission")
+_RESOURCES: Final = ("topic", "group", "cluster", "transactional_id", "delegation_token", "user_principal")
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(LISTED, example="--topic orders --pattern match", shares=lambda: revoke.fields_named(*_ACCESS, *_RESOURCES))
+def list_(session: Session, *, pattern: Annotated[str, PATTERN_FILTER] = "any", **wanted: Any) -> View:
+    """List the ACLs that match every option given.
+
+    Replaces kafka-acls --list.
+    """
+    from logctl.admin.access.acl_rules import Filter
+    from logctl.admin.access.acls import list_rules, no_match
+
+    chosen = acl_filter(wanted, pattern)
+    every = list_rules(session.cluster, Filter(), session.deadline)
+    rules = [rule for rule in every if chosen.matches(rule)]
+    if every and not rules:
+        session.front_end.note(no_match(chosen, every))
+    return LISTED.view([acl_item(rule) for rule in rules])
+
+
+@read(
+    EXPLAINED,
+    example="--principal User:alice --operation read --topic orders",
+    shares=lambda: revoke.fields_named("principal", "host", "operation", *_RESOURCES),
+)
+def explain_(session: Session, **wanted: Any) -> View:
+    """Show whether a principal may perform an operation, which ACL decides, and how to change the result.
+
+    Without --host, the result is 'unknown' if it depends on the client's address.
+    """
+    from logctl.admin.access.access_settings import read_settings
+    from logctl.admin.access.acl_arguments import operations_of, resources_of
+    from logctl.admin.access.acl_explanations import cases_of, explain
+    from logctl.admin.access.acl_rules import Filter
+    from logctl.admin.access.acls import list_rules
+
+    resources = resources_of(**{name: wanted[name] for name in _RESOURCES})
+    cases = cases_of(wanted["principal"], wanted["host"], operations_of(wanted["operation"]), resources)
+    session.cluster.refresh(session.deadline)
+    rules = list_rules(session.cluster, Filter(), session.deadline)
+    settings = read_settings(session.cluster, session.deadline)
+    items = [explained_item(explain(rules, case, settings)) for case in cases]
+    return EXPLAINED.view(items, cluster_id=session.cluster.cluster_id)
+
+
+def acl_filter(wanted: Mapping[str, Any], pattern: str) -> Filter:
+    """Which rules the arguments mean. Raises UsageError."""
+    from logctl.admin.access.acl_arguments import filter_of, resources_of
+
+    return filter_of(
+        [*wanted["principal"], *wanted.get("deny_principal", ())],
+        wanted.get("host", ()),
+        wanted.get("operation", ()),
+        resources_of(**{name: wanted[name] for name in _RESOURCES if name in wanted}),
+        pattern,
+        wanted.get("permission"),
+    )
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DISRUPTIVE, example={"principal": ["User:alice"], "operation": ["read"], "topic": ["orders"]})

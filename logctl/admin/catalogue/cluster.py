@@ -1,16 +1,37 @@
-"""Changes of the cluster: feature levels, and the voters of the metadata quorum."""
+"""Show a cluster's health, metadata quorum, features and APIs; change features and voters."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
+from logctl.admin.catalogue.read_registry import Poll, Repeat, SnapshotFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import ReadOutcome, View
+from logctl.admin.nodes.cluster_listing import (
+    API_VERSIONS,
+    CAPABILITIES,
+    FEATURES,
+    HEALTH,
+    INFO,
+    QUORUM,
+    ClusterInfo,
+    FeatureItem,
+    api_item,
+    capability_item,
+    health_item,
+    ids_text,
+    info_node,
+    quorum_item,
+)
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
+    from logctl.admin.contexts.session import Session
+    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.nodes.health_monitor import HealthMonitor, HealthReport
 
 Levels = Annotated[
     Mapping[str, str] | None,
@@ -23,6 +44,226 @@ DirectoryId = Annotated[
     str | None,
     Argument("Of its log directory, where there are two.", "ID", also=("--controller-directory-id",)),
 ]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+class ClusterFacts(TypedDict):
+    id: str | None
+    controller: Annotated[int, "id of the active controller; -1 without one"]
+    missing_brokers: Annotated[list[int], "brokers that hold replicas or are registered, but are offline"]
+    offline_partitions: Annotated[int, "partitions without a leader"]
+    under_replicated: Annotated[int, "partitions with a replica that is not in sync"]
+    under_min_isr: Annotated[int, "partitions that refuse writes with acks=all"]
+    moving: Annotated[int, "partitions that are being reassigned"]
+
+
+def _cluster_facts(view: ClusterView) -> ClusterFacts:
+    from logctl.admin.nodes.health import active_controller, partition_counts
+
+    counts = partition_counts(view)
+    holding = {broker for topic in view.topics.values() for one in topic.partitions for broker in one.replicas}
+    return {
+        "id": view.cluster_id,
+        "controller": active_controller(view),
+        "missing_brokers": sorted((holding | view.fenced) - view.brokers.keys() - {-1}),
+        "offline_partitions": counts.offline,
+        "under_replicated": counts.under_replicated,
+        "under_min_isr": counts.under_min_isr,
+        "moving": len(view.moves),
+    }
+
+
+@read(
+    INFO, fact=SnapshotFact("cluster", ClusterFacts, ("topics", "min_isr", "moves", "quorum", "fenced"), _cluster_facts)
+)
+def info(session: Session) -> View:
+    """Show the cluster id, the controller, the nodes, and the number of topics and partitions.
+
+    -o name prints only the cluster id. Replaces kafka-cluster cluster-id and list-endpoints.
+    """
+    from logctl.admin.nodes.features import METADATA_VERSION, list_features, release_of
+    from logctl.admin.nodes.nodes import list_nodes
+
+    features = list_features(session.cluster, session.deadline)
+    metadata = session.cluster.refresh(session.deadline, None)
+    nodes = list_nodes(session.cluster, session.deadline)
+    levels = {one.name: one.level for one in features.found if one.level}
+    partitions = [one for topic in metadata.topics for one in topic.partitions]
+    item: ClusterInfo = {
+        "name": nodes.cluster_id or "",
+        "controller": next((node.node_id for node in nodes.found if node.controller), None),
+        "topics": sum(not topic.is_internal for topic in metadata.topics),
+        "internal_topics": sum(topic.is_internal for topic in metadata.topics),
+        "partitions": len(partitions),
+        "replicas": sum(len(one.replica_nodes) for one in partitions),
+        "metadata_version": release_of(levels.get(METADATA_VERSION, 0)),
+        "features": levels,
+        "nodes": [info_node(node) for node in nodes.found],
+    }
+    return INFO.view([item], {**features.failures, **nodes.failures}, cluster_id=nodes.cluster_id)
+
+
+class HealthFacts(TypedDict):
+    check: Annotated[str, "name of the check in `logctl cluster health`"]
+    severity: Annotated[str, "critical, warning or info"]
+    subject: str
+    sentence: str
+    hint: str
+
+
+def _health_facts(view: ClusterView) -> Sequence[Mapping[str, Any]]:
+    from logctl.admin.nodes.checks import judge
+    from logctl.admin.nodes.health_monitor import HealthReport
+
+    return health_item(HealthReport(view, judge(view)), [])["findings"]
+
+
+@read(
+    HEALTH, example="--wait --timeout 2m", watch=Repeat(), fact=SnapshotFact("health", HealthFacts, None, _health_facts)
+)
+def health(
+    session: Session,
+    checks: Annotated[tuple[str, ...], Argument("Names of the health checks to run. Default: all.", "CHECK")] = (),
+    *,
+    wait: Annotated[bool, Argument("Repeat the checks until the cluster is healthy or --timeout expires.")] = False,
+    full: Annotated[int, Argument("Disk usage in percent at which a volume counts as nearly full.", "PERCENT")] = 85,
+) -> Poll:
+    """Check the health of the cluster: partitions, replicas, controller, quorum, brokers, volumes, reassignments.
+
+    Exits with 0 if the cluster is healthy, and 1 if it is degraded or critical. With --wait, exits with 6 if the
+    cluster does not become healthy in time.
+    """
+    from logctl.admin.nodes.checks import HealthThresholds
+    from logctl.admin.nodes.health_monitor import HealthMonitor
+    from logctl.errors import UsageError
+
+    if not 0 < full <= 100:
+        raise UsageError(f"--full {full}: it is a percentage")
+    monitor = HealthMonitor(checks, HealthThresholds(full_share=full / 100))
+
+    def look(now: Session) -> View:
+        report = _until_healthy(monitor, now) if wait else monitor.look(now.cluster, now.deadline)
+        outcome: ReadOutcome = "ok" if report.verdict == "healthy" else "pending" if wait else "failed"
+        view = HEALTH.view([health_item(report, monitor.checks)], cluster_id=report.view.cluster_id)
+        return view._replace(outcome=outcome, observed=report.view)
+
+    return look
+
+
+def _until_healthy(monitor: HealthMonitor, session: Session) -> HealthReport:
+    """Repeat the checks until the cluster is healthy or time is up, also while the cluster is unreachable."""
+    from logctl.client.deadline import Backoff
+    from logctl.errors import DeadlineExceeded, Unreachable
+
+    backoff = Backoff()
+    report: HealthReport | None = None
+    with session.front_end.progress() as show:
+        while True:
+            try:
+                report = monitor.look(session.cluster, session.deadline)
+            except (Unreachable, DeadlineExceeded):
+                if report is None and session.deadline.expired:
+                    raise
+            if report is not None and (report.verdict == "healthy" or session.deadline.expired):
+                return report
+            awaited = f"{len(report.findings)} health findings to clear" if report else "the cluster to respond"
+            show(f"waiting for {awaited}, {session.deadline.left_s:.0f} s left")
+            backoff.pause(session.deadline)
+
+
+@read(QUORUM, watch=Repeat())
+def quorum(
+    session: Session,
+    *,
+    status: Annotated[
+        bool,
+        Argument(
+            "Flags of kafka-metadata-quorum; both parts are always shown.", aliases=("--replication",), hidden=True
+        ),
+    ] = False,
+) -> View:
+    """Show the leader, voters and observers of the metadata quorum, with the lag of each.
+
+    Replaces kafka-metadata-quorum describe --status and --replication.
+    """
+    from logctl.admin.nodes.quorum import describe_quorum
+
+    quorum = describe_quorum(session.cluster, session.deadline)
+    cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
+    return QUORUM.view([quorum_item(quorum, cluster_id or "")], cluster_id=cluster_id)
+
+
+@read(FEATURES)
+def features(session: Session) -> View:
+    """Show the finalized level of each feature, and the levels that the brokers support.
+
+    Replaces kafka-features describe.
+    """
+    from logctl.admin.nodes.features import METADATA_VERSION, list_features, release_of
+
+    found = list_features(session.cluster, session.deadline)
+    items: list[FeatureItem] = [
+        {
+            "name": one.name,
+            "lowest": one.lowest,
+            "highest": one.highest,
+            "level": one.level,
+            "release": release_of(one.level) if one.name == METADATA_VERSION else None,
+            "can_rise": one.highest is not None and one.highest > one.level,
+        }
+        for one in found.found
+    ]
+    return FEATURES.view(items, found.failures, cluster_id=found.cluster_id, epoch=found.epoch)
+
+
+@read(API_VERSIONS, example="--differences")
+def api_versions(
+    session: Session,
+    *,
+    brokers: Annotated[tuple[int, ...], Argument("Only the API versions of this broker.", "ID", "--broker")] = (),
+    differences: Annotated[bool, Argument("Only APIs whose supported versions differ between brokers.")] = False,
+) -> View:
+    """Show the versions of each API that the brokers support, and the version that logctl uses.
+
+    Replaces kafka-broker-api-versions.
+    """
+    from logctl.client.capabilities import ask_each, compared, served
+    from logctl.errors import OperationFailed
+
+    metadata = session.cluster.refresh(session.deadline)
+    for broker in brokers:
+        if broker not in metadata.brokers:
+            raise OperationFailed(f"broker {broker} is not in the cluster", f"there are {ids_text(metadata.brokers)}")
+    gathered = ask_each(session.cluster, session.deadline)
+    wanted = brokers or list(metadata.brokers)
+    versions = {node: known for node, known in served(gathered.answers).items() if node in wanted}
+    items = [api_item(one) for one in compared(versions)]
+    failures = {f"broker {node}": error for node, error in gathered.missing.items() if node in wanted}
+    shown = [item for item in items if item["differs"] or not differences]
+    return API_VERSIONS.view(shown, failures, cluster_id=metadata.cluster_id)
+
+
+@read(CAPABILITIES, example="--lacking")
+def capabilities(
+    session: Session,
+    *,
+    lacking: Annotated[bool, Argument("Only APIs that at least one broker does not support.")] = False,
+    everything: Annotated[bool, Argument("Also list APIs that no logctl command uses.", option="--all")] = False,
+) -> View:
+    """Show which APIs the cluster supports, and which logctl commands need each API."""
+    from logctl.client.capabilities import ask_each, offers, served
+
+    metadata = session.cluster.refresh(session.deadline)
+    gathered = ask_each(session.cluster, session.deadline)
+    found = offers(served(gathered.answers))
+    chosen = [one for one in found if (everything or one.capability.commands) and (one.lacked_by or not lacking)]
+    failures = {f"broker {node}": error for node, error in gathered.missing.items()}
+    return CAPABILITIES.view([capability_item(one) for one in chosen], failures, cluster_id=metadata.cluster_id)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DISRUPTIVE, example={"release": "4.3"})

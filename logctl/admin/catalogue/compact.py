@@ -1,18 +1,57 @@
-"""Changes of compaction."""
+"""Show the compaction state of topics, and compact them on demand."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
+from logctl.admin.catalogue.read_registry import Repeat, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.admin.topics.compaction_listing import LISTED, is_settled, listed
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
+    from logctl.admin.contexts.session import Session
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
+CompactedTopics = Annotated[tuple[str, ...], Argument("Topic names. Default: all compacted topics.", "TOPIC")]
+Replicas = Annotated[bool, Argument("Also list follower replicas, which are compacted independently of the leader.")]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(LISTED, example="prices --watch 2", watch=Repeat())
+def status(session: Session, topics: CompactedTopics = (), *, replicas: Replicas = False) -> View:
+    """Show each partition's dirty ratio, what delays its compaction, and log cleaner failures.
+
+    Only logctl nodes report all of these. For other clusters, only sizes and settings are shown.
+    """
+    return _status(session, topics, replicas)
+
+
+@read(LISTED, example="prices", watch=Repeat(is_settled, "1s"))
+def watch(session: Session, topics: CompactedTopics = (), *, replicas: Replicas = False) -> View:
+    """Show the compaction state every second until no compaction is running, triggered or due.
+
+    Only logctl nodes report when compaction has finished. On other clusters, stop the command with Ctrl-C.
+    """
+    return _status(session, topics, replicas)
+
+
+def _status(session: Session, topics: Sequence[str], replicas: bool) -> View:
+    from logctl.admin.topics.compaction import compaction_status
+
+    found = compaction_status(session.cluster, topics, session.deadline)
+    items = [listed(one) for one in found.replicas if replicas or one.is_leader or one.failure]
+    return LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DISRUPTIVE, example={"topics": ["prices"], "wait": True})

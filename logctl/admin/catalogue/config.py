@@ -1,25 +1,224 @@
-"""Changes of settings."""
+"""Show, compare and change settings of topics, brokers, groups, loggers and client metrics."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import wraps
 from inspect import signature
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
-from logctl.admin.changes.arguments import Argument
+from logctl.admin.catalogue.read_registry import read
+from logctl.admin.changes.arguments import Argument, ChangeArgument, fields_of
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.configs.listing import DIFFERENCES, SETTINGS, DifferenceItem, SettingItem, setting_item, side_item
+from logctl.admin.listings.listing import View
+from logctl.errors import LogctlError, OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
     from logctl.admin.configs.named import Named
+    from logctl.admin.contexts.session import Session
+    from logctl.client.configs import Config, Entity
 
 Names = Annotated[tuple[str, ...], Argument("Names of settings.", "SETTING")]
 Entries = Annotated[
     Mapping[str, str],
     Argument("A setting and entries of its list.", "SETTING=VALUE", missing="no setting was named"),
 ]
+
+_APACHE_TYPES: Final = {
+    "topics": "topic",
+    "brokers": "broker",
+    "broker-loggers": "broker-logger",
+    "groups": "group",
+    "client-metrics": "client-metrics",
+}
+_ELSEWHERE: Final = {"users": "`logctl user` and `logctl quota`", "clients": "`logctl quota`", "ips": "`logctl quota`"}
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+def apache_kind(entity_type: str | None, entity_default: bool) -> str:
+    """The kind of entity that --entity-type names. Raises UsageError."""
+    if entity_type in _ELSEWHERE:
+        raise UsageError(f"--entity-type {entity_type} is managed with {_ELSEWHERE[entity_type]}")
+    kind = _APACHE_TYPES.get(entity_type or "")
+    if kind is None:
+        raise UsageError(f"--entity-type {entity_type or '?'}: expected one of {', '.join(_APACHE_TYPES)}")
+    if entity_default and kind != "broker":
+        raise UsageError(
+            f"--entity-default: {entity_type} have no default entity",
+            "use --entity-default only with --entity-type brokers",
+        )
+    return kind
+
+
+def _selected(
+    *,
+    entity_type: Annotated[str | None, Argument("The entity type, as in kafka-configs.", hidden=True)] = None,
+    entity_name: Annotated[tuple[str, ...], Argument("An entity name, as in kafka-configs.", hidden=True)] = (),
+    entity_default: Annotated[bool, Argument("The broker defaults, as in kafka-configs.", hidden=True)] = False,
+    describe: Annotated[bool, Argument("The verb, as in kafka-configs.", aliases=("--alter",), hidden=True)] = False,
+    **entities: Any,
+) -> Named:
+    """The entities that a read names; an entity type alone means all of that type. Raises UsageError."""
+    from logctl.admin.configs.named import Named
+
+    if entity_type is not None or entity_name or entity_default:
+        kind = apache_kind(entity_type, entity_default)
+        if entity_name:
+            entities[kind.replace("-", "_")] += entity_name
+        elif entity_default:
+            entities["broker_defaults"] = True
+        elif not any(entities.values()):
+            return Named((), every=kind)
+    return _named(**entities)
+
+
+def _entity_arguments() -> tuple[ChangeArgument, ...]:
+    return (*fields_of(_named), *fields_of(_selected))
+
+
+@read(SETTINGS, example="--topic orders --all -o wide", shares=_entity_arguments)
+def list_(
+    session: Session,
+    *,
+    everything: Annotated[bool, Argument("Also list default and inherited settings.", option="--all")] = False,
+    **selection: Any,
+) -> View:
+    """List the settings that are set on topics, brokers, groups, loggers or client metrics.
+
+    Topic names may be shell patterns. Replaces kafka-configs --describe.
+    """
+    found, failures = _described(session, _selected(**selection))
+    items = [
+        setting_item(entity, config)
+        for entity, configs in found.items()
+        for config in configs
+        if everything or config.is_set
+    ]
+    return _shown(items, failures, several=len(found) + len(failures) != 1)
+
+
+@read(SETTINGS, example="--topic orders retention.ms", shares=_entity_arguments)
+def get(
+    session: Session,
+    names: Annotated[
+        tuple[str, ...],
+        Argument(
+            "Names of the settings to show.",
+            "SETTING",
+            missing_hint="run `logctl config list --all` to list the settings",
+        ),
+    ],
+    **selection: Any,
+) -> View:
+    """Show the effective value of settings; for a single setting, print only the value."""
+    found, failures = _described(session, _selected(**selection))
+    items = []
+    for entity, configs in found.items():
+        known = {config.name: config for config in configs}
+        for name in dict.fromkeys(names):
+            if name in known:
+                items.append(setting_item(entity, known[name]))
+            else:
+                failures[f"{entity}: {name}"] = _unknown(entity, name, known)
+    if not items and failures:
+        raise next(iter(failures.values()))
+    view = _shown(items, failures, several=len(found) + len(failures) != 1)
+    if len(items) == 1 and not failures:
+        return view._replace(plain="(not shown)" if items[0]["sensitive"] else items[0]["value"] or "")
+    return view
+
+
+def _described(session: Session, named: Named) -> tuple[dict[Entity, list[Config]], dict[str, LogctlError]]:
+    """The settings of each of those named, and why others' could not be had. Raises that when there are none at all."""
+    from logctl.client.configs import describe_each
+
+    entities = named.found(session)
+    gathered = describe_each(session.cluster, entities, session.deadline)
+    failures = {str(entity): error for entity, error in gathered.missing.items()}
+    if failures and not gathered.answers:
+        raise next(iter(failures.values()))
+    return {entity: gathered.answers[entity] for entity in entities if entity in gathered.answers}, failures
+
+
+def _shown(items: list[SettingItem], failures: Mapping[str, LogctlError], *, several: bool) -> View:
+    """The listing; the entity is a column only when there may be several."""
+    view = SETTINGS.view(items, failures)
+    if several:
+        return view
+    return view._replace(columns=[SETTINGS.columns[0]._replace(wide=True), *SETTINGS.columns[1:]])
+
+
+def _unknown(entity: Entity, name: str, known: Mapping[str, Config]) -> LogctlError:
+    from logctl.client.names import near_names
+
+    near = near_names(name, known)
+    hint = f"did you mean {' or '.join(near)}?" if near else f"see `logctl config list --all` for what {entity} has"
+    return OperationFailed(f"{entity} {entity.has} no setting {name}", hint)
+
+
+@read(DIFFERENCES, example="--topic orders --topic payments", shares=_entity_arguments)
+def diff(
+    session: Session,
+    *,
+    to_context: Annotated[str | None, Argument("Compare with the cluster of this context.", "NAME")] = None,
+    to_bootstrap: Annotated[str | None, Argument("Compare with the cluster at this address.", "HOST:PORT")] = None,
+    **selection: Any,
+) -> View:
+    """Show the settings that differ between two topics or two brokers, in one cluster or in two.
+
+    Name two entities of the same type. With --to-context or --to-bootstrap, one name is enough; a second name refers to
+    the other cluster.
+    """
+    from logctl.admin.configs.diff import differences
+    from logctl.client.configs import describe_each
+
+    named = _selected(**selection)
+    entities = named.found(session)
+    elsewhere = to_context is not None or to_bootstrap is not None
+    if named.every is not None or len(entities) > 2 or (len(entities) < 2 and not elsewhere):
+        raise UsageError(
+            "two things are compared, and "
+            + (f"{len(entities)} were named" if len(entities) != 1 else "only one was named"),
+            "name two, or one with --to-context or --to-bootstrap",
+        )
+    left, right = entities[0], entities[-1]
+    asked = describe_each(session.cluster, [left] if elsewhere else [left, right], session.deadline)
+    for error in asked.missing.values():
+        raise error
+    there = _elsewhere(session, right, to_context, to_bootstrap) if elsewhere else asked.answers[right]
+    items: list[DifferenceItem] = [
+        {
+            "name": one.name,
+            "left": side_item(one.left),
+            "right": side_item(one.right),
+            "sensitive": any(config is not None and config.sensitive for config in (one.left, one.right)),
+        }
+        for one in differences(asked.answers[left], there)
+    ]
+    where = f" of {to_context or to_bootstrap}" if elsewhere else ""
+    if not items:
+        session.front_end.note(f"{left} and {right}{where} have the same settings")
+    return DIFFERENCES.view(items, left=str(left), right=f"{right}{where}")
+
+
+def _elsewhere(session: Session, entity: Entity, to_context: str | None, to_bootstrap: str | None) -> list[Config]:
+    """The settings of an entity of another cluster, reached as this one is unless a context is given."""
+    from logctl.admin.contexts.session import ClusterTarget
+    from logctl.client.configs import describe_settings
+
+    if to_context is not None and to_bootstrap is not None:
+        raise UsageError("the other cluster is named by --to-context or --to-bootstrap, not both")
+    target = ClusterTarget(context=to_context) if to_context else session.target._replace(bootstrap=to_bootstrap)
+    with session.elsewhere(target) as other:
+        return describe_settings(other.cluster, entity, other.deadline)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 def _named(

@@ -1,16 +1,28 @@
-"""Changes of groups: their committed offsets, their members, the groups themselves."""
+"""Show consumer, share and streams groups with members and lag; reset or delete offsets."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Annotated, Final, TypedDict
 
+from logctl.admin.catalogue.read_registry import Poll, Repeat, RowsFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.groups.lag_alerts import Alerts, FailOn, alerts, worst_first
+from logctl.admin.groups.lag_listing import LAG, SUMMARY, LaggingGroup, items_of
+from logctl.admin.groups.listing import DESCRIBED, LISTED, MEMBERS, ListedGroup, described, listed, member_item
+from logctl.admin.groups.peek_listing import PEEKED, peeked_item
+from logctl.admin.listings.listing import View
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
+    from logctl.admin.contexts.session import Session
+    from logctl.admin.groups.groups import FoundGroups, GroupSelection
+    from logctl.admin.groups.lag_monitor import LagMonitor
 
 Group = Annotated[str, Argument("The group's name.", "GROUP")]
 Groups = Annotated[
@@ -22,6 +34,246 @@ Topics = Annotated[
     tuple[str, ...], Argument("A topic, or some of its partitions.", "TOPIC[:0,1]", also=("--input-topic",))
 ]
 AllTopics = Annotated[bool, Argument("Every topic that the group has a position in.", also=("--all-input-topics",))]
+Patterns = Annotated[
+    tuple[str, ...], Argument("Group names or shell patterns ('order*'). Default: all groups.", "GROUP")
+]
+GroupNames = Annotated[tuple[str, ...], Argument("A group name, as in kafka-consumer-groups.", "GROUP", "--group")]
+EveryGroup = Annotated[bool, Argument("Show all groups, as in kafka-consumer-groups. This is the default.")]
+States = Annotated[str | None, Argument("Only groups in these states, such as stable or empty.", "STATE,...")]
+Kinds = Annotated[
+    str | None,
+    Argument(
+        "Only groups of these types: classic, consumer, share, streams.",
+        "TYPE,...",
+        "--type",
+        aliases=("--group-type",),
+    ),
+]
+LagLimit = Annotated[str | None, Argument("Only groups whose total lag meets this condition: '>1000', '<=10'.", "'>N'")]
+TimeLagLimit = Annotated[
+    str | None, Argument("Only groups whose oldest unread record has this age: '>5m'.", "'>DURATION'")
+]
+Times = Annotated[
+    bool | None,
+    Argument(
+        "Fetch each lagging partition's oldest unread record to show its age. Default: only if few partitions lag.",
+        option="--time/--no-time",
+    ),
+]
+Span = Annotated[
+    str | None, Argument("Sample the lag for this long to compute rates and verdicts.", "DURATION", "--for")
+]
+Patience = Annotated[str, Argument("How long a group may go without a commit before it counts as stalled.", "DURATION")]
+
+_MAX_INTERVALS: Final = 12
+_MIN_INTERVAL_S: Final = 0.5
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+class GroupFacts(TypedDict):
+    name: str
+    type: Annotated[str, "classic, consumer, share or streams"]
+    state: Annotated[str, "state of the group: Empty, Stable, ..."]
+
+
+def _group_facts(row: ListedGroup) -> GroupFacts:
+    return {"name": row["name"], "type": row["type"] or "", "state": row["state"] or ""}
+
+
+@read(LISTED, example="--state empty -o name", fact=RowsFact("groups", GroupFacts, _group_facts))
+def list_(session: Session, groups: Patterns = (), *, state: States = None, kind: Kinds = None) -> View:
+    """List groups of every type, with their states.
+
+    Replaces kafka-groups --list, and --list of kafka-consumer-groups, kafka-share-groups and kafka-streams-groups.
+    """
+    from logctl.admin.groups.groups import list_groups
+
+    found = list_groups(session.cluster, _selection(groups, (), state, kind), session.deadline)
+    return LISTED.view([listed(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
+
+
+@read(DESCRIBED, example="billing")
+def describe(
+    session: Session,
+    groups: Patterns = (),
+    *,
+    named: GroupNames = (),
+    all_groups: EveryGroup = False,
+    state: States = None,
+    kind: Kinds = None,
+) -> View:
+    """Show groups with their coordinator, members and partition assignments.
+
+    Replaces kafka-consumer-groups --describe with --members and --state.
+    """
+    found = _describe(session, groups, named, state, kind)
+    return DESCRIBED.view([described(group) for group in found.groups], found.failures, cluster_id=found.cluster_id)
+
+
+@read(MEMBERS, example="billing -o wide", watch=Repeat())
+def members(
+    session: Session,
+    groups: Patterns = (),
+    *,
+    named: GroupNames = (),
+    all_groups: EveryGroup = False,
+    state: States = None,
+    kind: Kinds = None,
+) -> View:
+    """List the members of groups with their host, current assignment and target assignment.
+
+    Replaces kafka-consumer-groups --describe --members --verbose.
+    """
+    found = _describe(session, groups, named, state, kind)
+    items = [
+        {"name": member.member_id, "group": group.name, **member_item(member)}
+        for group in found.groups
+        for member in group.members
+    ]
+    return MEMBERS.view(items, found.failures, cluster_id=found.cluster_id)
+
+
+def _describe(
+    session: Session, groups: Sequence[str], named: Sequence[str], state: str | None, kind: str | None
+) -> FoundGroups:
+    from logctl.admin.groups.groups import describe_groups
+    from logctl.client.coordinators import Coordinators
+
+    return describe_groups(Coordinators(session.cluster), _selection(groups, named, state, kind), session.deadline)
+
+
+def _selection(groups: Sequence[str], named: Sequence[str], state: str | None, kind: str | None) -> GroupSelection:
+    """Which groups the flags mean. Raises UsageError for a state or a type that does not exist."""
+    from logctl.admin.groups.groups import GroupSelection
+    from logctl.admin.groups.kinds import CLASSIC, CONSUMER, SHARE, STATES, STREAMS
+
+    states = _words(state, "--state", "state", STATES)
+    kinds = _words(kind, "--type", "type", (CLASSIC, CONSUMER, SHARE, STREAMS))
+    return GroupSelection(tuple(dict.fromkeys([*groups, *named])), states, kinds)
+
+
+def _words(text: str | None, flag: str, noun: str, known: Sequence[str]) -> tuple[str, ...]:
+    """The words between the commas, in small letters."""
+    words = tuple(word.strip().lower() for word in (text or "").split(",") if word.strip())
+    for word in words:
+        if word not in map(str.lower, known):
+            raise UsageError(f"{flag} {word}: there is no such {noun}", f"choose from: {', '.join(known)}")
+    return words
+
+
+@read(LAG, example="billing --for 30s\n--summary --lag '>1000' --time-lag '>5m' --fail-on stopped", watch=Repeat())
+def lag(
+    session: Session,
+    groups: Patterns = (),
+    *,
+    named: GroupNames = (),
+    all_groups: EveryGroup = False,
+    state: States = None,
+    kind: Kinds = None,
+    summary: Annotated[bool, Argument("Show one row per group, the worst first, without partitions.")] = False,
+    lag: LagLimit = None,
+    time_lag: TimeLagLimit = None,
+    fail_on: Annotated[FailOn | None, Argument("Exit with 1 if a group has this verdict or a worse one.")] = None,
+    time: Times = None,
+    window: Span = None,
+    patience: Patience = "30s",
+) -> Poll:
+    """Show the lag of groups in records and in time, and whether the groups keep up.
+
+    Lag is measured to the last stable offset, so a group that has read everything shows 0 on transactional topics too.
+    Records after an open transaction are counted separately. A partition without a committed offset shows '-' and is
+    left out of the total. Rates, the time to catch up, and verdicts such as 'stalled' need several samples: use --for
+    or --watch. Replaces kafka-consumer-groups --describe.
+
+    With --fail-on the exit code is 0 if no group has the verdict, 1 if a group has, 4 if part of the cluster did not
+    respond, and 7 if no broker responded.
+    """
+    from logctl.admin.groups.lag_monitor import LagMonitor
+    from logctl.durations import parse_duration_s
+
+    limits = alerts(lag, time_lag, fail_on)
+    monitor = LagMonitor(_selection(groups, named, state, kind), parse_duration_s(patience))
+    span_s = None if window is None else parse_duration_s(window)
+
+    def look(now: Session) -> View:
+        if span_s is not None and monitor.looks == 0:
+            found = _sample_for(now, monitor, span_s, time)
+        else:
+            with _no_collector():
+                found = monitor.look(now.cluster, now.deadline, time)
+        return _lag_view(found, monitor, limits, summary, now.watched)
+
+    return look
+
+
+def _lag_view(found: FoundGroups, monitor: LagMonitor, limits: Alerts, summary: bool, watched: bool) -> View:
+    items: Iterable[LaggingGroup] = items_of(found, monitor, int(time.time() * 1000), summary)
+    failed = False
+    if summary or limits.wanted or watched:
+        items = sorted(filter(limits.holds, items), key=worst_first)
+        failed = limits.fails(items)
+    view = LAG.view(items, found.failures, cluster_id=found.cluster_id)
+    view = view._replace(outcome="failed" if failed else "ok")
+    return view._replace(columns=SUMMARY, nested=None) if summary else view
+
+
+@contextmanager
+def _no_collector() -> Iterator[None]:
+    """A hundred thousand rows are made in one go, and none of them is garbage: looking for it would take a third of the
+    time. The collector is the whole process's, so the dashboard's threads leave it alone."""
+    import gc
+    import threading
+
+    if threading.current_thread() is threading.main_thread():
+        gc.disable()
+    try:
+        yield
+    finally:
+        gc.enable()
+
+
+def _sample_for(session: Session, monitor: LagMonitor, span_s: float, times: bool | None) -> FoundGroups:
+    """Sample the lag at even intervals over `span_s`; returns the last sample."""
+    intervals = max(1, min(_MAX_INTERVALS, int(span_s / _MIN_INTERVAL_S)))
+    began_s = time.monotonic()
+    with session.front_end.progress() as show:
+        for number in range(1, intervals + 1):
+            monitor.look(session.cluster, session.renewed().deadline, False)
+            show(f"sampling the lag, {began_s + span_s - time.monotonic():.0f} s left")
+            time.sleep(max(0.0, began_s + span_s * number / intervals - time.monotonic()))
+    return monitor.look(session.cluster, session.renewed().deadline, times)
+
+
+@read(PEEKED, example="billing -n 3")
+def peek_(
+    session: Session,
+    group: Annotated[str | None, Argument("The name of the group.", "GROUP")] = None,
+    *,
+    named: GroupNames = (),
+    topic: Topics = (),
+    after: Annotated[int, Argument("Number of unread records to show per partition.", aliases=("-n",))] = 1,
+    before: Annotated[int, Argument("Number of records to show before each committed offset.")] = 1,
+) -> View:
+    """Show the records that a group will read next, in each partition where it lags.
+
+    With --topic, partitions without lag are shown too. The command neither joins the group nor commits offsets.
+    """
+    from logctl.admin.groups.peek import peek
+    from logctl.admin.groups.reset import parse_scope
+
+    names = [*dict.fromkeys([group, *named] if group else named)]
+    if not names:
+        raise UsageError("no group was named", "run `logctl group list` to list the groups")
+    if len(names) > 1:
+        raise UsageError(f"one group at a time can be peeked at, not {len(names)}")
+    scope = parse_scope(topic)
+    found = peek(session.cluster, names[0], session.deadline, scope=scope, before=before, after=after)
+    return PEEKED.view([peeked_item(peeked) for peeked in found.groups], found.failures, cluster_id=found.cluster_id)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DISRUPTIVE, example={"groups": ["billing"], "topic": ["orders"], "to_earliest": True})

@@ -1,17 +1,85 @@
-"""Changes of log directories."""
+"""Show the log directories of brokers, and move replicas between them."""
 
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
 from logctl.admin.catalogue.move_arguments import Allow, Places
+from logctl.admin.catalogue.read_registry import Repeat, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.admin.topics.logdir_listing import DESCRIBED, LISTED, held, listed, place
+from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
+    from logctl.admin.contexts.session import Session
+    from logctl.admin.topics.logdirs import Directories
+
+Brokers = Annotated[tuple[int, ...], Argument("Only log directories of this broker.", "ID")]
+BrokerList = Annotated[str | None, Argument("Comma-separated broker ids, as in kafka-log-dirs.", hidden=True)]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(LISTED, watch=Repeat())
+def list_(session: Session, *, broker: Brokers = (), broker_list: BrokerList = None) -> View:
+    """List each broker's log directories, with the size of their replicas and the usage of their volumes.
+
+    Unreachable brokers and failed directories are reported, and the other directories are still listed.
+    """
+    from logctl.admin.topics.logdirs import describe_log_dirs
+
+    found = describe_log_dirs(session.cluster, session.deadline, _brokers(broker, broker_list))
+    return LISTED.view([listed(one) for one in found.found], found.failures, cluster_id=found.cluster_id)
+
+
+@read(DESCRIBED, example="--topic orders --sort -size", watch=Repeat())
+def describe(
+    session: Session,
+    *,
+    broker: Brokers = (),
+    topic: Annotated[
+        tuple[str, ...], Argument("Only replicas of this topic: a name or a shell pattern.", "TOPIC")
+    ] = (),
+    broker_list: BrokerList = None,
+    topic_list: Annotated[str | None, Argument("Comma-separated topics, as in kafka-log-dirs.", hidden=True)] = None,
+    describe: Annotated[bool, Argument("The verb, as kafka-log-dirs takes it.", hidden=True)] = False,
+) -> View:
+    """List the replicas in log directories with size and offset lag, including future replicas.
+
+    Replaces kafka-log-dirs --describe.
+    """
+    topics = [*topic, *(name for name in (topic_list or "").split(",") if name)]
+    found, failures = _replicas(session, _brokers(broker, broker_list), topics)
+    items = [held(one, replica) for one, replica in sorted(found.replicas(), key=place)]
+    return DESCRIBED.view(items, {**failures, **found.failures}, cluster_id=found.cluster_id)
+
+
+def _brokers(brokers: Sequence[int], listed: str | None) -> list[int]:
+    try:
+        return [*brokers, *(int(one) for one in (listed or "").split(",") if one.strip())]
+    except ValueError:
+        raise UsageError(f"--broker-list {listed}: broker ids joined by ',' were expected") from None
+
+
+def _replicas(session: Session, brokers: list[int], topics: list[str]) -> tuple[Directories, dict[str, LogctlError]]:
+    from logctl.admin.topics.logdirs import describe_log_dirs
+    from logctl.admin.topics.topics import TopicSelection, list_topics
+
+    if not topics:
+        return describe_log_dirs(session.cluster, session.deadline, brokers), {}
+    chosen = list_topics(session.cluster, TopicSelection(tuple(topics)), session.deadline)
+    wanted = {one.name: [partition.number for partition in one.partitions] for one in chosen.topics}
+    return describe_log_dirs(session.cluster, session.deadline, brokers, wanted), chosen.failures
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "broker": 1, "to": "/data/2", "throttle": "50MiB"})

@@ -1,23 +1,114 @@
-"""Changes of nodes: their replicas move to others, or they leave the cluster."""
+"""Reads and changes of nodes."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal, TypedDict
 
 from logctl.admin.catalogue.move_arguments import (
     Batch,
     Throttle,
 )
+from logctl.admin.catalogue.read_registry import Repeat, SnapshotFact, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
-from logctl.errors import UsageError
+from logctl.admin.listings.listing import View
+from logctl.admin.nodes.listing import DESCRIBED, LISTED, described, ids, listed
+from logctl.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.contexts.session import Session
+    from logctl.admin.nodes.health import ClusterView
 
 Data = Annotated[str | None, Argument("Data folder. Without it: logctl/ in the user's data folder.", "DIR")]
 Blocking = Annotated[bool, Argument("Even if partitions cannot be read or written meanwhile.")]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+class BrokerFacts(TypedDict):
+    id: int
+    host: str
+    rack: Annotated[str | None, "broker id of the leader; null if the partition has no leader"]
+    controller: Annotated[bool, "whether the broker is the active controller"]
+    leaders: Annotated[int, "number of partitions that the broker leads"]
+    replicas: Annotated[int, "number of replicas on the broker"]
+    disk_used: Annotated[
+        float | None, "used fraction of the broker's fullest volume, from 0 to 1; null if not reported"
+    ]
+
+
+def _broker_facts(view: ClusterView) -> list[BrokerFacts]:
+    from logctl.admin.nodes.health import active_controller
+
+    partitions = [one for topic in view.topics.values() for one in topic.partitions]
+    found: list[BrokerFacts] = []
+    for node, broker in sorted(view.brokers.items()):
+        shares = [one.used_share for one in view.log_dirs.get(node, ()) if one.used_share is not None]
+        found.append(
+            {
+                "id": node,
+                "host": broker.address.host,
+                "rack": broker.rack,
+                "controller": node == active_controller(view),
+                "leaders": sum(one.leader == node for one in partitions),
+                "replicas": sum(node in one.replicas for one in partitions),
+                "disk_used": max(shares, default=None),
+            }
+        )
+    return found
+
+
+@read(
+    LISTED,
+    example="--sort -size",
+    watch=Repeat(),
+    fact=SnapshotFact("brokers", BrokerFacts, ("topics", "log_dirs", "quorum"), _broker_facts),
+)
+def list_(session: Session) -> View:
+    """List the nodes of the cluster with their roles, leader and replica counts, and sizes."""
+    from logctl.admin.nodes.nodes import list_nodes
+
+    found = list_nodes(session.cluster, session.deadline)
+    return LISTED.view([listed(node) for node in found.found], found.failures, cluster_id=found.cluster_id)
+
+
+@read(DESCRIBED, example="1")
+def describe(
+    session: Session,
+    nodes: Annotated[
+        tuple[int, ...],
+        Argument(
+            "Ids of the nodes to describe.",
+            "ID",
+            missing="no node was named",
+            missing_hint="run `logctl node list` to list the nodes",
+        ),
+    ],
+) -> View:
+    """Show nodes with their log directories and supported feature levels."""
+    from logctl.admin.nodes.nodes import list_nodes
+
+    found = list_nodes(session.cluster, session.deadline)
+    known = {node.node_id: node for node in found.found}
+    missing = {
+        f"node {one}": OperationFailed(f"node {one} is not in the cluster", f"there are {ids(known)}")
+        for one in nodes
+        if one not in known
+    }
+    if len(missing) == len(set(nodes)):
+        raise next(iter(missing.values()))
+    items = [described(known[one]) for one in dict.fromkeys(nodes) if one in known]
+    concerned = {f"broker {one}" for one in nodes}
+    failures = {
+        name: error for name, error in found.failures.items() if not name.startswith("broker ") or name in concerned
+    }
+    return DESCRIBED.view(items, {**failures, **missing}, cluster_id=found.cluster_id)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})

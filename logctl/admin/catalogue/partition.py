@@ -1,8 +1,8 @@
-"""Changes of partitions."""
+"""List partitions and their faults, elect leaders, and move replicas."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal, TypedDict
 
 from logctl.admin.catalogue.move_arguments import (
     Allow,
@@ -12,13 +12,111 @@ from logctl.admin.catalogue.move_arguments import (
     Throttle,
     Tolerance,
 )
+from logctl.admin.catalogue.read_registry import Poll, Repeat, SnapshotFact, read
+from logctl.admin.catalogue.topic_arguments import ExcludeInternal
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.admin.moves import move_listing
+from logctl.admin.topics.partition_listing import LISTED, is_meant, items_of
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.contexts.session import Session
+    from logctl.admin.nodes.health import ClusterView
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+class PartitionFacts(TypedDict):
+    topic: str
+    number: int
+    leader: Annotated[int | None, "broker id of the leader; null if the partition has no leader"]
+    replicas: Annotated[list[int], "broker ids of the replicas, the preferred leader first"]
+    isr: Annotated[list[int], "brokers that are in sync"]
+
+
+def _partition_facts(view: ClusterView) -> list[PartitionFacts]:
+    return [
+        {
+            "topic": name,
+            "number": one.number,
+            "leader": one.leader,
+            "replicas": list(one.replicas),
+            "isr": list(one.isr),
+        }
+        for name, topic in sorted(view.topics.items())
+        for one in topic.partitions
+    ]
+
+
+@read(
+    LISTED,
+    example="--under-replicated --offline",
+    watch=Repeat(),
+    fact=SnapshotFact("partitions", PartitionFacts, ("topics",), _partition_facts),
+)
+def list_(
+    session: Session,
+    partitions: Places = (),
+    *,
+    topic: Annotated[tuple[str, ...], Argument("Only partitions of this topic.", "TOPIC")] = (),
+    under_replicated: Annotated[bool, Argument("Only partitions with a replica that is out of sync.")] = False,
+    offline: Annotated[bool, Argument("Only partitions without a running leader.")] = False,
+    under_min_isr: Annotated[bool, Argument("Only partitions with fewer than min.insync.replicas in sync.")] = False,
+    at_min_isr: Annotated[bool, Argument("Only partitions with exactly min.insync.replicas in sync.")] = False,
+    no_preferred_leader: Annotated[bool, Argument("Only partitions not led by their preferred replica.")] = False,
+    leader: Annotated[int | None, Argument("Only partitions that this broker leads.", "BROKER")] = None,
+    exclude_internal: ExcludeInternal = False,
+) -> View:
+    """List partitions with their leaders, replicas and faults.
+
+    With several fault filters, a partition is listed if it matches any of them. Topics may be shell patterns
+    ('order*'). Replaces kafka-topics --describe with its filters.
+    """
+    from logctl.admin.topics.partitions import parse_places
+    from logctl.admin.topics.topics import TopicSelection, list_partitions
+
+    meant = parse_places([*partitions, *topic])
+    selection = TopicSelection(tuple(meant), internal=not exclude_internal)
+    flags = {
+        "under-replicated": under_replicated,
+        "offline": offline,
+        "under-min-isr": under_min_isr,
+        "at-min-isr": at_min_isr,
+        "no-preferred-leader": no_preferred_leader,
+    }
+    wanted = {name for name, given in flags.items() if given}
+    found = list_partitions(session.cluster, selection, session.deadline)
+    items = [
+        item
+        for item in items_of(found)
+        if is_meant(item, meant)
+        and (not wanted or not wanted.isdisjoint(item["faults"]))
+        and (leader is None or item["leader"] == leader)
+    ]
+    return LISTED.view(items, found.failures, cluster_id=found.cluster_id)
+
+
+@read(move_listing.LISTED, example="--watch 5s", watch=Repeat(), replaced_by="reassign status")
+def moves(session: Session) -> Poll:
+    """List the partitions that are being reassigned, with the bytes copied; --watch adds rate and time left."""
+    from logctl.admin.moves.monitor import MoveMonitor
+
+    monitor = MoveMonitor()
+
+    def look(now: Session) -> View:
+        found = monitor.look(now.cluster, now.deadline)
+        items = [move_listing.listed(one) for one in found.moves]
+        return move_listing.LISTED.view(items, cluster_id=now.cluster.cluster_id)
+
+    return look
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DESTRUCTIVE, example={"preferred": True, "everywhere": True})

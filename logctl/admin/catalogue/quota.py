@@ -1,16 +1,30 @@
-"""Changes of quotas."""
+"""List and change the quotas of users, client ids and IP addresses."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
+from logctl.admin.access.quota_listing import (
+    DESCRIBED,
+    EXPLAINED,
+    LISTED,
+    DescribedQuota,
+    described_limit,
+    entity_parts,
+    explained_limit,
+    quota_item,
+)
+from logctl.admin.catalogue.read_registry import read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
 
 if TYPE_CHECKING:
+    from logctl.admin.access.quotas import Quota
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.contexts.session import Session
 
 User = Annotated[str | None, Argument("Of this user.", "NAME")]
 Client = Annotated[str | None, Argument("Of this client id.", "ID", also=("--client-id",))]
@@ -18,6 +32,73 @@ Address = Annotated[str | None, Argument("Of this address.", "ADDRESS")]
 UserDefaults = Annotated[bool, Argument("Of users that have none of their own.")]
 ClientDefaults = Annotated[bool, Argument("Of client ids that have none of their own.")]
 AddressDefaults = Annotated[bool, Argument("Of addresses that have none of their own.")]
+
+_ENTITY: Final = ("user", "client", "ip", "user_defaults", "client_defaults", "ip_defaults")
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(LISTED, example="--user alice", shares=lambda: set_.fields_named(*_ENTITY))
+def list_(session: Session, **entity: Any) -> View:
+    """List quotas, optionally filtered by user, client id or IP address. Most limits apply per broker.
+
+    Replaces kafka-configs --describe --entity-type users, clients or ips.
+    """
+    items = [quota_item(quota) for quota in _found(session, entity)]
+    return LISTED.view(items)
+
+
+@read(DESCRIBED, example="--user alice -o wide", shares=lambda: set_.fields_named(*_ENTITY))
+def describe(session: Session, **entity: Any) -> View:
+    """Show each limit of a quota, with what the limit measures and whether it applies per broker.
+
+    Replaces kafka-configs --describe --entity-type users, clients or ips.
+    """
+    items: list[DescribedQuota] = [
+        {
+            "name": str(quota.subject),
+            "entity": entity_parts(quota),
+            "limits": [described_limit(key, value) for key, value in quota.limits.items()],
+        }
+        for quota in _found(session, entity)
+    ]
+    return DESCRIBED.view(items)
+
+
+@read(EXPLAINED, example="--user alice --client reports")
+def explain_(session: Session, *, user: User = None, client: Client = None, ip: Address = None) -> View:
+    """Show which quota applies to a client or IP address, which quotas it overrides, and the current usage.
+
+    Without --user, the user is ANONYMOUS, as for every unauthenticated client. Only logctl nodes report usage.
+    """
+    from logctl.admin.access.quota_explanations import explain, names_of, observe
+    from logctl.admin.access.quotas import list_quotas, principal_warnings
+
+    names = names_of(user, client, ip)
+    for warning in principal_warnings(user):
+        session.front_end.warn(warning)
+    session.cluster.refresh(session.deadline)
+    quotas = list_quotas(session.cluster, session.deadline)
+    observed, failures = observe(session.cluster, names, session.deadline)
+    items = [explained_limit(one) for one in explain(quotas, names, observed)]
+    return EXPLAINED.view(items, failures, cluster_id=session.cluster.cluster_id)
+
+
+def _found(session: Session, entity: Mapping[str, Any]) -> list[Quota]:
+    from logctl.admin.access.quotas import list_quotas, parts_of
+    from logctl.client.names import or_near
+
+    named = parts_of(**entity)
+    quotas = list_quotas(session.cluster, session.deadline)
+    found = [quota for quota in quotas if quota.subject.has(named)]
+    if quotas and not found:
+        there = {name for quota in quotas for _, name in quota.subject.parts if name is not None}
+        session.front_end.note(or_near("no quota matches", [name for _, name in named if name is not None], there))
+    return found
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(

@@ -1,9 +1,9 @@
-"""Reassignments: for a goal or from a file, their way back, and their throttles."""
+"""Plan, execute, monitor, cancel and roll back partition reassignments."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
 
 from logctl.admin.catalogue.move_arguments import (
     PER_BROKER,
@@ -15,15 +15,149 @@ from logctl.admin.catalogue.move_arguments import (
     Throttle,
     Tolerance,
 )
+from logctl.admin.catalogue.read_registry import Poll, Repeat, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import ReadOutcome, View
+from logctl.admin.moves.move_listing import PROGRESS, RUNS, THROTTLES
+from logctl.admin.moves.plan_listing import PLANNED
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.contexts.session import Session
 
 Pairs = Mapping[str, str] | None
+Source = Annotated[
+    str | None, Argument("The reassignment: a JSON file, an id from `logctl reassign list`, or 'last'.", "PLAN")
+]
+
+_PACE: Final = ("throttle", "per_broker", "batch")
+_GOAL: Final = (
+    "balance", "drain", "replace", "replication_factor", "repair_racks", "leaders", "tolerance", "pin", "exclude",
+)  # fmt: skip
+_OUTCOMES: Final[Mapping[str, ReadOutcome]] = {"done": "ok", "differs": "failed"}
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(
+    PLANNED, example="--balance bytes --leaders --save moves.json", shares=lambda: execute.fields_named(*_GOAL, *_PACE)
+)
+def plan(
+    session: Session,
+    *,
+    save: Annotated[
+        str | None, Argument("Write the plan to this file, as kafka-reassign-partitions JSON.", "FILE")
+    ] = None,
+    **arguments: Any,
+) -> View:
+    """Plan a reassignment that reaches a goal while copying the fewest bytes. Nothing is changed.
+
+    Goals such as --balance and --drain can be combined. Replaces kafka-reassign-partitions --generate.
+    """
+    return _report(session, arguments, save)
+
+
+@read(PLANNED, example="moves.json --throttle 50MiB", shares=lambda: execute.fields_named(*_PACE))
+def show(
+    session: Session,
+    file: Annotated[
+        str,
+        Argument(
+            "A reassignment as JSON, from `logctl reassign plan` or kafka-reassign-partitions.",
+            "FILE",
+            also=("--reassignment-json-file",),
+        ),
+    ],
+    **arguments: Any,
+) -> View:
+    """Show what the reassignment in a file would change in the cluster."""
+    return _report(session, {**arguments, "file": file}, None)
+
+
+def _report(session: Session, arguments: dict[str, Any], save: str | None) -> View:
+    from shlex import quote
+
+    from logctl.admin.changes.snapshot import observe
+    from logctl.admin.moves.reassign import Reassign
+    from logctl.admin.moves.reassignment_files import write_reassignment
+
+    operation = execute.operation(arguments)
+    assert isinstance(operation, Reassign)
+    operation.check()
+    schedule, report = operation.scheduled(observe(session.cluster, operation.wants(), session.deadline))
+    if save is not None:
+        write_reassignment(save, schedule.moves)
+        session.front_end.note(
+            f"saved; next: logctl reassign execute {quote(save)} --throttle {quote(arguments['throttle'])}"
+        )
+    return PLANNED.view([report], cluster_id=session.cluster.cluster_id)
+
+
+@read(PROGRESS, example="--watch 5s", watch=Repeat(until=lambda view: view.outcome != "pending"))
+def status(session: Session, source: Source = None) -> Poll:
+    """Show the progress of a reassignment: bytes copied, rate, time left, and why a move is stuck.
+
+    Exits with 6 while the reassignment is in progress. Waves that have not started are included if the journal or PLAN
+    lists them. --watch ends when the reassignment does; with -o json it prints one line per update. Replaces
+    kafka-reassign-partitions --list.
+    """
+    return _progress(session, source, samples=not session.watched)
+
+
+@read(PROGRESS, example="moves.json")
+def verify(session: Session, source: Source = "last") -> View:
+    """Check that partitions have the replicas that a reassignment specifies.
+
+    Exits with 0 if all match, 6 while moves are running or waiting, and 1 if replicas differ. Leftover throttles are
+    reported, not removed. Replaces kafka-reassign-partitions --verify.
+    """
+    return _progress(session, source, samples=False)(session)
+
+
+def _progress(session: Session, source: str | None, *, samples: bool) -> Poll:
+    from logctl.admin.moves.journalled import find_reassignment
+    from logctl.admin.moves.status import ReassignmentStatus, current_reassignment
+
+    cluster, deadline = session.cluster, session.deadline
+    named = current_reassignment(cluster, deadline) if source is None else find_reassignment(source, cluster, deadline)
+    status = ReassignmentStatus(named, with_others=source is None)
+    if samples:
+        status.sample(cluster, deadline)
+
+    def look(now: Session) -> View:
+        item = status.look(now.cluster, now.deadline)
+        view = PROGRESS.view([item], cluster_id=now.cluster.cluster_id)
+        return view._replace(outcome=_OUTCOMES.get(item["state"], "pending"))
+
+    return look
+
+
+@read(RUNS)
+def list_(session: Session) -> View:
+    """List the cluster's reassignments that are recorded in this machine's journal."""
+    from logctl.admin.moves.journalled import reassignments_of, targets_of
+
+    items = [
+        {"name": one.plan_id, "at": one.at, "state": one.state, "partitions": len(targets_of(one)), "title": one.title}
+        for one in reassignments_of(session.cluster, session.deadline)
+    ]
+    return RUNS.view(items, cluster_id=session.cluster.cluster_id)
+
+
+@read(THROTTLES, verb="throttle show")
+def show_throttles(session: Session) -> View:
+    """List the replication throttles of brokers and topics, with the reassignment that set each."""
+    from logctl.admin.moves.status import listed_throttles
+
+    items = list(listed_throttles(session.cluster, session.deadline))
+    return THROTTLES.view(items, cluster_id=session.cluster.cluster_id)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DISRUPTIVE, example={"drain": ["4"], "throttle": "50MiB"})

@@ -1,20 +1,46 @@
-"""Changes of delegation tokens."""
+"""List, create, renew and expire delegation tokens."""
 
 from __future__ import annotations
 
 import os
 from typing import TYPE_CHECKING, Annotated, Final, Literal
 
+from logctl.admin.access.token_listing import LISTED, token_item
+from logctl.admin.catalogue.read_registry import read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
+    from logctl.admin.contexts.session import Session
 
 TokenId = Annotated[str, Argument("The id, as `logctl token list` shows it.", "TOKEN")]
 _LONGEST_MS: Final = 2**62
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(LISTED, example="--owner User:ann")
+def list_(
+    session: Session, *, owner: Annotated[str | None, Argument("Only the tokens of this owner.", "PRINCIPAL")] = None
+) -> View:
+    """List the delegation tokens that you may see, ordered by expiry time. Secrets are not shown.
+
+    Replaces kafka-delegation-tokens --describe.
+    """
+    from logctl.admin.access.tokens import list_tokens
+
+    cluster_id = session.cluster.refresh(session.deadline).cluster_id
+    tokens = sorted(list_tokens(session.cluster, session.deadline).values(), key=lambda one: one.expiry_timestamp)
+    items = [item for item in map(token_item, tokens) if owner in (None, item["owner"])]
+    return LISTED.view(items, cluster_id=cluster_id)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(example={"file": "job.properties", "lifetime": "12h", "renewer": ["User:scheduler"]})

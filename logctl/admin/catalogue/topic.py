@@ -1,9 +1,10 @@
-"""Changes of topics."""
+"""List, describe, create, alter and delete topics."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 from logctl.admin.catalogue.move_arguments import (
     PER_BROKER,
@@ -11,20 +12,197 @@ from logctl.admin.catalogue.move_arguments import (
     PerBroker,
     Throttle,
 )
+from logctl.admin.catalogue.read_registry import Repeat, SnapshotFact, read
+from logctl.admin.catalogue.topic_arguments import ExcludeInternal, TopicPatterns, TopicRegex
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import Nested, View
+from logctl.admin.topics.listing import (
+    BY_BROKER,
+    DESCRIBED,
+    LISTED,
+    OF_TOPIC,
+    SIZED,
+    DescribedTopic,
+    described,
+    listed,
+    size_headline,
+    sized,
+    with_faults,
+    with_moves,
+)
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.changes.snapshot import Topic
+    from logctl.admin.contexts.session import Session
+    from logctl.admin.nodes.health import ClusterView
+    from logctl.admin.topics.topics import TopicSelection
+    from logctl.errors import LogctlError
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
-Topic = Annotated[str, Argument("The topic's name.", "TOPIC", also=("--topic",))]
+TopicName = Annotated[str, Argument("The topic's name.", "TOPIC", also=("--topic",))]
 Config = Annotated[Mapping[str, str] | None, Argument("A setting.", "NAME=VALUE")]
 NewPartitions = Annotated[str | None, Argument("Brokers of each new partition.", "1:2,2:3")]
 IfExists = Annotated[bool, Argument("Accept a topic that does not exist.")]
 IfNotExists = Annotated[bool, Argument("Accept a topic that exists already.")]
+WithOverrides = Annotated[
+    bool, Argument("Only topics that override a default setting.", option="--topics-with-overrides")
+]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+class TopicFacts(TypedDict):
+    name: str
+    internal: Annotated[bool, "whether the topic is internal"]
+    partitions: int
+    replication_factor: int
+    size_bytes: Annotated[int, "total size of all replicas of the topic"]
+
+
+def _topic_facts(view: ClusterView) -> list[TopicFacts]:
+    sizes: dict[str, int] = {}
+    for directories in view.log_dirs.values():
+        for replica in (replica for one in directories for replica in one.replicas):
+            sizes[replica.topic] = sizes.get(replica.topic, 0) + replica.size_bytes
+    return [_facts_of(topic, sizes.get(name, 0)) for name, topic in sorted(view.topics.items())]
+
+
+def _facts_of(topic: Topic, size_bytes: int) -> TopicFacts:
+    return {
+        "name": topic.name,
+        "internal": topic.internal,
+        "partitions": len(topic.partitions),
+        "replication_factor": topic.replication_factor,
+        "size_bytes": size_bytes,
+    }
+
+
+@read(LISTED, example="'order*' -o json", fact=SnapshotFact("topics", TopicFacts, ("topics", "log_dirs"), _topic_facts))
+def list_(
+    session: Session,
+    topics: TopicPatterns = (),
+    *,
+    regex: TopicRegex = None,
+    exclude_internal: ExcludeInternal = False,
+    with_overrides: WithOverrides = False,
+    if_exists: Annotated[bool, Argument("Ignore topics that do not exist.", hidden=True)] = False,
+) -> View:
+    """List topics.
+
+    Replaces kafka-topics --list.
+    """
+    from logctl.admin.topics.topics import describe_topics, list_topics
+
+    meant = _selection(topics, regex, exclude_internal, missing_ok=if_exists)._replace(empty_ok=True)
+    look = describe_topics if with_overrides else list_topics
+    found = look(session.cluster, meant, session.deadline)
+    return LISTED.view(
+        (listed(topic) for topic in found.topics if topic.configs or not with_overrides),
+        found.failures,
+        cluster_id=found.cluster_id,
+    )
+
+
+@read(DESCRIBED, example="orders", watch=Repeat())
+def describe(
+    session: Session,
+    topics: TopicPatterns = (),
+    *,
+    regex: TopicRegex = None,
+    topic_id: Annotated[str | None, Argument("Only the topic with this topic id.", "ID")] = None,
+    exclude_internal: ExcludeInternal = False,
+    with_overrides: WithOverrides = False,
+    under_replicated_partitions: Annotated[
+        bool, Argument("Only partitions with a replica that is out of sync.")
+    ] = False,
+    unavailable_partitions: Annotated[bool, Argument("Only partitions without a running leader.")] = False,
+    under_min_isr_partitions: Annotated[
+        bool, Argument("Only partitions with fewer than min.insync.replicas in sync.")
+    ] = False,
+    at_min_isr_partitions: Annotated[
+        bool, Argument("Only partitions with exactly min.insync.replicas in sync.")
+    ] = False,
+    if_exists: IfExists = False,
+) -> View:
+    """Show topics with their settings and every partition's leader, replicas and in-sync replicas.
+
+    Replaces kafka-topics --describe, and selects partitions by the same rules.
+    """
+    from logctl.admin.topics import partitions
+
+    meant = _selection(topics, regex, exclude_internal, topic_id, if_exists)
+    flags = {
+        partitions.UNDER_REPLICATED: under_replicated_partitions,
+        partitions.OFFLINE: unavailable_partitions,
+        partitions.UNDER_MIN_ISR: under_min_isr_partitions,
+        partitions.AT_MIN_ISR: at_min_isr_partitions,
+    }
+    return _descriptions(session, meant, {name for name, wanted in flags.items() if wanted}, with_overrides)
+
+
+@read(SIZED, example="--sort -size", watch=Repeat())
+def size(
+    session: Session,
+    topics: TopicPatterns = (),
+    *,
+    regex: TopicRegex = None,
+    exclude_internal: ExcludeInternal = False,
+    by_broker: Annotated[bool, Argument("Show the size of each topic on each broker.")] = False,
+) -> View:
+    """Show the size of topics, and the disk space that all their replicas use.
+
+    A total that lacks the replicas of an unreachable broker is marked with `+`. Replaces adding up the output of
+    kafka-log-dirs --describe.
+    """
+    from logctl.admin.topics.sizes import topic_sizes
+
+    found = topic_sizes(session.cluster, _selection(topics, regex, exclude_internal), session.deadline)
+    view = SIZED.view([sized(topic) for topic in found.topics], found.failures, cluster_id=found.cluster_id)
+    if not by_broker:
+        return view
+    return view._replace(columns=BY_BROKER, nested=Nested("brokers", "TOPIC", size_headline, OF_TOPIC))
+
+
+def _selection(
+    names: Sequence[str],
+    regex: str | None,
+    exclude_internal: bool,
+    topic_id: str | None = None,
+    missing_ok: bool = False,
+) -> TopicSelection:
+    from logctl.admin.topics.topics import selection_of
+
+    return selection_of(names, regex, internal=not exclude_internal, topic_id=topic_id, missing_ok=missing_ok)
+
+
+def _descriptions(session: Session, meant: TopicSelection, faults: set[str], with_overrides: bool) -> View:
+    """The first page of topics has been asked for; the others are as they are read."""
+    from logctl.admin.topics.topics import pages
+
+    following = pages(session.cluster, meant, session.deadline)
+    first = next(following)
+    failures: dict[str, LogctlError] = {**first.failures}
+
+    def items() -> Iterator[DescribedTopic]:
+        for page in chain([first], following):
+            failures.update(page.failures)
+            for topic in page.topics:
+                if with_overrides and not topic.configs:
+                    continue
+                chosen = with_faults(topic, page, faults)
+                if chosen.partitions or not faults:
+                    yield described(chosen, topic, page)
+
+    view = DESCRIBED.view(items(), failures, cluster_id=first.cluster_id)
+    return view._replace(columns=with_moves(view.columns)) if first.moving else view
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(example={"topics": ["orders"], "partitions": 6, "config": {"retention.ms": "7d"}})
@@ -58,7 +236,7 @@ def create(
 
 @change(example={"topic": "orders", "partitions": 12, "config": {"retention.ms": "7d"}})
 def alter(
-    topic: Topic,
+    topic: TopicName,
     *,
     partitions: Annotated[int | None, Argument("The number of partitions afterwards.", "TOTAL")] = None,
     replica_assignment: NewPartitions = None,
@@ -112,7 +290,7 @@ def set_rf(
 
 @change(example={"topic": "orders", "total": 12}, replaced_by="topic alter --partitions")
 def add_partitions(
-    topic: Topic,
+    topic: TopicName,
     total: Annotated[
         int,
         Argument(

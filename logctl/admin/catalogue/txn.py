@@ -1,15 +1,207 @@
-"""Changes of transactions."""
+"""List transactions and their producers, and abort hanging transactions."""
 
 from __future__ import annotations
 
+import time
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated
 
+from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatterns
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.admin.transactions.listing import (
+    DESCRIBED,
+    HANGING,
+    LISTED,
+    PRODUCERS,
+    HangingTransaction,
+    ListedTransaction,
+    described,
+    producer_item,
+    since_ms,
+)
+from logctl.durations import parse_duration_s
+from logctl.errors import LogctlError, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
+    from logctl.admin.contexts.session import Session
+    from logctl.client.positions import TopicPartition
+
+TopicOption = Annotated[
+    str | None, Argument("A topic name, as in kafka-transactions.", "TOPIC", "--topic", hidden=True)
+]
+Replica = Annotated[
+    int | None, Argument("Query the replicas on this broker instead of the partition leaders.", "ID", "--broker-id")
+]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(LISTED, example="--state Ongoing --duration-longer-than 15m", watch=Repeat())
+def list_(
+    session: Session,
+    *,
+    state: Annotated[tuple[str, ...], Argument("Only transactions in this state, such as Ongoing.", "STATE")] = (),
+    producer_id: Annotated[tuple[int, ...], Argument("Only transactions of this producer id.", "ID")] = (),
+    longer_than: Annotated[
+        str | None,
+        Argument("Only transactions open for longer than this: 30s, 15m, 2h.", "DURATION", "--duration-longer-than"),
+    ] = None,
+    duration_filter: Annotated[
+        int | None, Argument("Only transactions open for more milliseconds than this.", "MS", hidden=True)
+    ] = None,
+    pattern: Annotated[
+        str | None,
+        Argument(
+            "Only transactional ids that match this regular expression.",
+            "REGEX",
+            aliases=("--transactional-id-pattern",),
+        ),
+    ] = None,
+) -> View:
+    """List transactional ids with their coordinator and transaction state.
+
+    Replaces kafka-transactions list.
+    """
+    from logctl.admin.transactions.states import Wanted, list_transactions
+
+    longer_ms = duration_filter if longer_than is None else _milliseconds(longer_than)
+    wanted = Wanted(state, producer_id, longer_ms, pattern).check()
+    found = list_transactions(session.cluster, wanted, session.deadline)
+    items: list[ListedTransaction] = [
+        {
+            "name": one.transactional_id,
+            "coordinator": one.coordinator,
+            "producer_id": one.producer_id,
+            "state": one.state,
+        }
+        for one in found.transactions
+    ]
+    return LISTED.view(items, found.failures, cluster_id=session.cluster.cluster_id)
+
+
+@read(DESCRIBED, example="payments-1", watch=Repeat())
+def describe(
+    session: Session,
+    ids: Annotated[
+        tuple[str, ...],
+        Argument(
+            "The transactional ids to describe.",
+            "TXN",
+            also=("--transactional-id",),
+            also_adds=True,
+            missing="no transactional id was named",
+            missing_hint="see `logctl txn list`",
+        ),
+    ],
+) -> View:
+    """Show the coordinator, producer, timeout and partitions of transactions.
+
+    Replaces kafka-transactions describe.
+    """
+    from logctl.admin.transactions.states import describe_transactions
+
+    found = describe_transactions(session.cluster, ids, session.deadline)
+    if not found.transactions and len(found.failures) == 1:
+        raise next(iter(found.failures.values()))
+    now_ms = int(time.time() * 1000)
+    items = [described(one, now_ms) for one in found.transactions]
+    return DESCRIBED.view(items, found.failures)
+
+
+@read(PRODUCERS, example="orders", watch=Repeat(), aliases=("describe-producers",))
+def producers(
+    session: Session,
+    topics: TopicPatterns = (),
+    *,
+    named: TopicOption = None,
+    partitions: PartitionNumbers = (),
+    broker: Replica = None,
+    only_open: Annotated[bool, Argument("Only producers with an open transaction.", option="--open")] = False,
+) -> View:
+    """List the active producers of partitions, with the start offset of each open transaction.
+
+    Brokers track only idempotent and transactional producers. Replaces kafka-transactions describe-producers.
+    """
+    from logctl.admin.transactions.producers import producers_of
+
+    places, failures = _places(session, topics, named, partitions, broker)
+    found = producers_of(session.cluster, places, session.deadline, broker)
+    failures.update({f"{topic}-{number}": error for (topic, number), error in found.failures.items()})
+    items = [producer_item(one) for one in found.states if one.is_open or not only_open]
+    return PRODUCERS.view(items, failures, cluster_id=session.cluster.cluster_id)
+
+
+@read(HANGING, example="orders")
+def find_hanging_(
+    session: Session,
+    topics: TopicPatterns = (),
+    *,
+    named: TopicOption = None,
+    partitions: PartitionNumbers = (),
+    broker: Replica = None,
+    older_than: Annotated[
+        str, Argument("Only transactions older than this; use at least transaction.max.timeout.ms.", "DURATION")
+    ] = "15m",
+    max_timeout: Annotated[
+        int | None,
+        Argument(
+            "Only transactions older than this many minutes.", "MINUTES", "--max-transaction-timeout", hidden=True
+        ),
+    ] = None,
+) -> View:
+    """Find hanging transactions: open in a partition, with no coordinator that will complete them.
+
+    A hanging transaction blocks read_committed consumers until `logctl txn abort` ends it. A transaction that a running
+    coordinator still tracks is never listed. Replaces kafka-transactions find-hanging.
+    """
+    from logctl.admin.transactions.producers import find_hanging
+
+    older_ms = _milliseconds(older_than) if max_timeout is None else max_timeout * 60_000
+    places, failures = _places(session, topics, named, partitions, broker)
+    now_ms = int(time.time() * 1000)
+    found = find_hanging(session.cluster, places, now_ms, older_ms, session.deadline, broker)
+    items: list[HangingTransaction] = [
+        {**producer_item(one.state), "open_ms": since_ms(one.state, now_ms), "transactional_id": one.transactional_id}
+        for one in found.hanging
+    ]
+    return HANGING.view(items, {**failures, **found.failures}, cluster_id=session.cluster.cluster_id)
+
+
+def _milliseconds(duration: str) -> int:
+    return round(parse_duration_s(duration) * 1000)
+
+
+def _places(
+    session: Session,
+    topics: Sequence[str],
+    named: str | None,
+    partitions: Sequence[int],
+    broker: int | None,
+) -> tuple[list[TopicPartition], dict[str, LogctlError]]:
+    """The partitions meant, and the topics that cannot be looked at. With a broker: those it has a replica of."""
+    from logctl.admin.topics.topics import TopicSelection, list_topics
+
+    names = (*topics, *((named,) if named else ()))
+    found = list_topics(session.cluster, TopicSelection(names), session.deadline)
+    places = [
+        (topic.name, one.number)
+        for topic in found.topics
+        for one in topic.partitions
+        if (not partitions or one.number in partitions) and (broker is None or broker in one.replicas)
+    ]
+    if partitions and not places:
+        where = "none of these topics has" if broker is None else f"broker {broker} has no replica of"
+        raise UsageError(f"{where} partition {', '.join(map(str, partitions))}")
+    return places, dict(found.failures)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(risk=Risk.DESTRUCTIVE, example={"topic": "orders", "partition": 0, "start_offset": 42})
@@ -39,7 +231,7 @@ def abort(
     return AbortHanging(topic, partition, start_offset, force)
 
 
-@change(risk=Risk.DESTRUCTIVE, example={"transactional_id": "payments-1"})
+@change(risk=Risk.DESTRUCTIVE, example={"transactional_id": "payments-1"}, aliases=("force-terminate",))
 def terminate(
     transactional_id: Annotated[
         str,

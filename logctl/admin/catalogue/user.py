@@ -1,15 +1,20 @@
-"""Changes of users that log in with a password (SCRAM)."""
+"""List, create, alter and delete users with a password (SCRAM)."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated
 
+from logctl.admin.access.user_listing import LISTED, user_item
+from logctl.admin.catalogue.read_registry import read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.errors import LogctlError, OperationFailed
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
+    from logctl.admin.contexts.session import Session
 
 Name = Annotated[str, Argument("The name to log in with.", "USER")]
 Password = Annotated[
@@ -21,9 +26,41 @@ Password = Annotated[
     ),
 ]
 _MECHANISMS = "SCRAM-SHA-256 or SCRAM-SHA-512"
-Iterations = Annotated[
-    int | None, Argument("Rounds of the key derivation, 4096 to 16384; 8192 if not given.", "N")
-]
+Iterations = Annotated[int | None, Argument("Rounds of the key derivation, 4096 to 16384; 8192 if not given.", "N")]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(LISTED, example="'app-*'")
+def list_(
+    session: Session,
+    names: Annotated[
+        tuple[str, ...], Argument("User names or shell patterns ('app-*'). Default: all users.", "USER")
+    ] = (),
+) -> View:
+    """List SCRAM users with their mechanisms and iteration counts.
+
+    Replaces kafka-configs --describe --entity-type users.
+    """
+    from logctl.admin.access.users import list_users
+    from logctl.admin.topics.topics import TopicSelection
+
+    chosen = TopicSelection(names)
+    found = list_users(session.cluster, session.deadline)
+    users = [user for user in found.users if chosen.includes(user.name, False)]
+    failures: dict[str, LogctlError] = {
+        name: error for name, error in found.failures.items() if chosen.includes(name, False)
+    }
+    for name in chosen.exact():
+        if name not in failures and all(user.name != name for user in users):
+            failures[name] = OperationFailed(f"user {name} does not exist", "`logctl user list` shows those that do")
+    if failures and not users:
+        raise next(iter(failures.values()))
+    return LISTED.view([user_item(user) for user in users], failures)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
 
 
 @change(example={"name": "alice", "password": "env:ALICE_PASSWORD"})

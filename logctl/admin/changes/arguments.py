@@ -1,10 +1,12 @@
-"""The arguments of a change: names, types, help, and plain values made of what shells, forms and files give.
+"""The arguments of a change or a read: names, types, help, and plain values made of what shells, forms and files give.
 
 A parameter of a catalogue function is `Annotated[TYPE, Argument("What it means.", ...)]`, with TYPE one of
 
     bool, int, float, str     one value; `| None` where it may be left out
     Literal["a", "b"]         one of a few texts
-    tuple[str, ...]           texts: names of topics, places
+    an Enum of texts          the same, checked by the shell's parser; reads only
+    tuple[str, ...]           texts: names of topics, partitions
+    tuple[int, ...]           whole numbers; reads only
     Mapping[str, str]         names with values: settings
     Secret                    a password; never shown, written down or taken from a command line
 """
@@ -13,6 +15,7 @@ from __future__ import annotations
 
 import types
 from collections.abc import Callable, Mapping, Sequence
+from enum import Enum
 from inspect import Parameter, signature
 from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
@@ -27,7 +30,8 @@ class Argument(NamedTuple):
     live names. `option`: the shell's flag where it is not the parameter's name. `also`: further flags, of Apache's
     tools, which work and are not shown; a positional argument may have some as well. `missing`: the message when a
     required argument is not given, where "no VALUE was named" does not fit. `also_adds`: positional values and those of
-    `also` count together; otherwise they exclude each other.
+    `also` count together; otherwise they exclude each other. `aliases`: further spellings of the flag that the help
+    shows. `hidden`: the whole option is one of Apache's tools, and not shown. `missing_hint`: the hint for `missing`.
     """
 
     help: str
@@ -36,6 +40,9 @@ class Argument(NamedTuple):
     also: tuple[str, ...] = ()
     missing: str = ""
     also_adds: bool = False
+    aliases: tuple[str, ...] = ()
+    hidden: bool = False
+    missing_hint: str = ""
 
 
 class ValueType(NamedTuple):
@@ -56,8 +63,8 @@ class ValueType(NamedTuple):
 
 
 class ChangeArgument(NamedTuple):
-    """One argument of a change. `type` is bool, int, float, str, tuple (of texts), dict (names to texts) or Secret;
-    `choices` are the values allowed, where they are few."""
+    """One argument of a change or a read. `type` is bool, int, float, str, an Enum, tuple (of `element`), dict (names
+    to texts) or Secret; `choices` are the values allowed, where they are few."""
 
     name: str
     type: type
@@ -66,6 +73,7 @@ class ChangeArgument(NamedTuple):
     required: bool
     default: Any
     choices: tuple[str, ...] = ()
+    element: Callable[[str], Any] = str
 
     @property
     def option(self) -> str:
@@ -90,6 +98,10 @@ class ChangeArgument(NamedTuple):
         """The value in the type of the argument; text is converted, as forms and files give it. Raises UsageError."""
         if self.type is dict and isinstance(given, str | list | tuple):
             return named_values(_texts(given), "" if self.positional else self.option, self.about.value)
+        if issubclass(self.type, Enum):
+            return ValueType(self.type, f"one of {', '.join(one.value for one in self.type)}").read(self.name, given)
+        if self.element is int:
+            return tuple(VALUE_TYPES[int].read(self.name, one) for one in VALUE_TYPES[tuple].read(self.name, given))
         value = VALUE_TYPES[self.type].read(self.name, given)
         if self.choices and value not in self.choices:
             raise UsageError(f"{self.name}: {value!r} is not one of {', '.join(self.choices)}")
@@ -100,7 +112,8 @@ class ChangeArgument(NamedTuple):
         if self.is_secret:
             return []
         if self.type is bool:
-            return [self.option] if value else []
+            on, _, off = self.option.partition("/")
+            return [on] if value else [off] if off else []
         if self.type is dict:
             # The shell asks for a secret itself.
             shown = {name: "prompt:" if isinstance(text, Secret) else text for name, text in value.items()}
@@ -110,9 +123,10 @@ class ChangeArgument(NamedTuple):
 
 
 def fields_of(build: Callable[..., Any]) -> tuple[ChangeArgument, ...]:
-    """The arguments of a catalogue function."""
+    """The arguments of a catalogue function, without the session and the shared arguments of a read."""
     # The answer's type is there for type checkers alone, so only the parameters' annotations are evaluated.
-    parameters = signature(build).parameters.values()
+    every = signature(build).parameters.values()
+    parameters = [one for one in every if one.name != "session" and one.kind is not Parameter.VAR_KEYWORD]
     return tuple(_field(one, eval(str(one.annotation), build.__globals__)) for one in parameters)
 
 
@@ -133,6 +147,7 @@ def _field(parameter: Parameter, hint: Any) -> ChangeArgument:
         required,
         None if required else parameter.default,
         choices,
+        get_args(kind)[0] if get_origin(kind) is tuple else str,
     )
 
 

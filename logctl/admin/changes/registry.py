@@ -20,7 +20,8 @@ the dashboard and the steps of playbooks are made from it, and all of them pass 
 the command's help. Nothing here connects to a cluster: an operation names in `wants` what its plan depends on, and a
 function that has to ask before it can name that returns an `Unresolved`, which the runner resolves.
 
-A catalogue module is imported when its noun is asked for, so that a short command does not pay for all of them.
+A catalogue module is imported when its noun is asked for, so that a short command does not pay for all of them. Every
+module there is a noun, except those with an underscore in their name, which hold what nouns share.
 """
 
 from __future__ import annotations
@@ -30,7 +31,8 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property
 from importlib import import_module
 from inspect import getdoc
-from typing import TYPE_CHECKING, Any, Final
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
 from logctl.admin.changes.risk import Risk
@@ -41,26 +43,27 @@ if TYPE_CHECKING:
 
     Build = Callable[..., Operation | Unresolved]
 
-NOUNS: Final = (
+_Entry = TypeVar("_Entry", bound="CatalogueEntry")
+
+_CATALOGUE: Final = "logctl.admin.catalogue"
+_LISTED_FIRST: Final = (
     "topic", "partition", "reassign", "logdir", "compact", "group", "config", "acl", "quota", "user", "token", "txn",
     "cluster", "node", "state",
 )  # fmt: skip
-"""Those that have a module in `catalogue`, in the order in which front ends list them."""
+"""The order in which front ends list nouns; other nouns follow by name."""
 
 
-class RegisteredChange:
-    """One change. `risk` is the most that it can cost; a plan may cost less. `example`: arguments by name.
-    `replaced_by`: the visible command for the same task; the change then works as before, but is not listed."""
+class CatalogueEntry:
+    """A function of the catalogue, with its name, description and arguments. The module's name is the noun, and the
+    function's name the verb, unless `verb` is given: 'preset producer'. `aliases`: hidden spellings of the verb.
+    `replaced_by`: the visible command for the same task; the entry then works as before, but is not listed."""
 
-    def __init__(
-        self, noun: str, verb: str, risk: Risk, example: Mapping[str, Any], build: Build, replaced_by: str = ""
-    ) -> None:
+    def __init__(self, function: Callable[..., Any], verb: str, aliases: tuple[str, ...], replaced_by: str) -> None:
+        self.noun = function.__module__.rpartition(".")[2]
+        self.verb = verb or function.__name__.strip("_").replace("_", "-")
+        self.aliases = aliases
         self.replaced_by = replaced_by
-        self.noun = noun
-        self.verb = verb
-        self.risk = risk
-        self.example = example
-        self._build = build
+        self._function = function
 
     @property
     def name(self) -> str:
@@ -74,23 +77,26 @@ class RegisteredChange:
     @property
     def details(self) -> str:
         """The whole description, the summary first."""
-        return getdoc(self._build) or ""
+        return getdoc(self._function) or ""
 
     @cached_property
     def fields(self) -> tuple[ChangeArgument, ...]:
-        return fields_of(self._build)
+        return fields_of(self._function)
 
-    def operation(self, arguments: Mapping[str, Any]) -> Operation | Unresolved:
-        """The operation for arguments by name; None means not given. Raises UsageError for one that is unknown, missing
-        or of another type."""
+    def fields_named(self, *names: str) -> list[ChangeArgument]:
+        return [field for field in self.fields if field.name in names]
+
+    def _checked(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
+        """The converted arguments; None means not given. Raises UsageError for an argument that is unknown, missing or
+        of another type."""
         given = self._converted(arguments)
         for field in self.fields:
             if field.required and given.get(field.name) in (None, "", (), {}):
-                raise UsageError(field.missing, f"see `logctl {self.name} --help`")
-        return self._build(**given)
+                raise UsageError(field.missing, field.about.missing_hint or f"see `logctl {self.name} --help`")
+        return given
 
     def command_line(self, arguments: Mapping[str, Any]) -> str:
-        """The shell's line for the same change."""
+        """The shell's line with these arguments."""
         given = self._converted(arguments)
         positional: list[str] = []
         options: list[str] = []
@@ -110,26 +116,60 @@ class RegisteredChange:
         return {name: fields[name].convert(value) for name, value in arguments.items() if value is not None}
 
 
+class RegisteredChange(CatalogueEntry):
+    """One change. `risk` is the most that it can cost; a plan may cost less. `example`: arguments by name."""
+
+    def __init__(self, build: Build, risk: Risk, example: Mapping[str, Any], **naming: Any) -> None:
+        super().__init__(build, **naming)
+        self.risk = risk
+        self.example = example
+
+    def operation(self, arguments: Mapping[str, Any]) -> Operation | Unresolved:
+        """The operation for arguments by name. Raises UsageError."""
+        operation: Operation | Unresolved = self._function(**self._checked(arguments))
+        return operation
+
+
 def change(
-    *, example: Mapping[str, Any], risk: Risk = Risk.SAFE, verb: str = "", replaced_by: str = ""
+    *,
+    example: Mapping[str, Any],
+    risk: Risk = Risk.SAFE,
+    verb: str = "",
+    aliases: tuple[str, ...] = (),
+    replaced_by: str = "",
 ) -> Callable[[Build], RegisteredChange]:
-    """Register a function of a catalogue module: the module's name is the noun, the function's name the verb, unless
-    that has two words: 'preset producer'."""
+    """Register a function of a catalogue module as a change."""
+    return lambda build: RegisteredChange(build, risk, example, verb=verb, aliases=aliases, replaced_by=replaced_by)
 
-    def register(build: Build) -> RegisteredChange:
-        noun = build.__module__.rpartition(".")[2]
-        words = verb or build.__name__.strip("_").replace("_", "-")
-        return RegisteredChange(noun, words, risk, example, build, replaced_by)
 
-    return register
+def nouns() -> tuple[str, ...]:
+    """Every noun of the catalogue."""
+    from pkgutil import iter_modules
+
+    modules = sorted(module.name for module in iter_modules(import_module(_CATALOGUE).__path__))
+    return tuple(dict.fromkeys([*_LISTED_FIRST, *filter(str.isalpha, modules)]))
+
+
+def is_noun(word: str) -> bool:
+    return word in _LISTED_FIRST or (word.isalpha() and word in nouns())
+
+
+def module_of(noun: str) -> ModuleType:
+    return import_module(f"{_CATALOGUE}.{noun}")
+
+
+def entries_of(noun: str, kind: type[_Entry]) -> dict[str, _Entry]:
+    """The changes or the reads of a noun, by verb."""
+    return {entry.verb: entry for entry in vars(module_of(noun)).values() if isinstance(entry, kind)}
 
 
 def changes_of(noun: str) -> dict[str, RegisteredChange]:
     """The changes of a noun, by verb. Raises UsageError for a noun without any."""
-    if noun not in NOUNS:
-        raise UsageError(f"there are no changes for the noun {noun}", _near(noun, NOUNS))
-    module = import_module(f"logctl.admin.catalogue.{noun}")
-    return {one.verb: one for one in vars(module).values() if isinstance(one, RegisteredChange)}
+    found = entries_of(noun, RegisteredChange) if is_noun(noun) else {}
+    if not found:
+        known = tuple(dict.fromkeys(entry.noun for entry in changes()))
+        raise UsageError(f"there are no changes for the noun {noun}", _near(noun, known))
+    return found
 
 
 def find(noun: str, verb: str) -> RegisteredChange:
@@ -142,8 +182,8 @@ def find(noun: str, verb: str) -> RegisteredChange:
 
 def changes() -> Iterator[RegisteredChange]:
     """All changes, noun by noun."""
-    for noun in NOUNS:
-        yield from changes_of(noun).values()
+    for noun in nouns():
+        yield from entries_of(noun, RegisteredChange).values()
 
 
 def _near(name: str, known: Mapping[str, Any] | tuple[str, ...]) -> str:

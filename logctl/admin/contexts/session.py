@@ -29,6 +29,10 @@ class FrontEnd(NamedTuple):
     """Asks for a password that is being chosen: it is typed twice."""
     waiting: Callable[[], AbstractContextManager[Callable[[str], None]]] = lambda: nullcontext(lambda sentence: None)
     """Is entered while something is waited for; the function is called again and again with what that is."""
+    note: Callable[[str], None] = lambda message: None
+    """Shows a remark beside a result."""
+    progress: Callable[[], AbstractContextManager[Callable[[str], None]]] = lambda: nullcontext(lambda line: None)
+    """Is entered during a long read; the function shows a line that the next line replaces."""
 
 
 SILENT: Final = FrontEnd()

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from types import MappingProxyType
-from typing import Any, NamedTuple, TypedDict
+from typing import Any, Literal, NamedTuple, TypedDict
 
 from logctl.admin.listings.columns import Column
 from logctl.errors import LogctlError
+
+ReadOutcome = Literal["ok", "failed", "pending"]
 
 
 class Nested(NamedTuple):
@@ -53,7 +55,8 @@ class OfCluster(TypedDict):
 class View(NamedTuple):
     """A listing with what was found. `items` may be a generator, which is gone through once, and which may add to
     `errors` on its way: what could not be determined, by name. `code`: the exit code, if what was found is not healthy.
-    `plain`: what is printed in place of a table, where the result is a single value."""
+    `plain`: what is printed in place of a table, where the result is a single value. `outcome`: the verdict of a
+    registered read, of which the shell makes `code`. `observed`: the data behind the items, for further figures."""
 
     noun: str
     items: Iterable[Mapping[str, Any]]
@@ -63,6 +66,8 @@ class View(NamedTuple):
     nested: Nested | None = None
     code: int = 0
     plain: str | None = None
+    outcome: ReadOutcome = "ok"
+    observed: Any = None
 
     def document(self) -> dict[str, Any]:
         return {

@@ -344,3 +344,32 @@ def capability_item(one: Offer) -> CapabilityItem:
 
 def ids_text(ids: Any) -> str:
     return ", ".join(str(one) for one in sorted(ids))
+
+
+class FeatureItem(TypedDict):
+    name: str
+    lowest: Annotated[int | None, "lowest level that every broker can run; null where they have none in common"]
+    highest: int | None
+    level: Annotated[int, "what the cluster runs; 0 for none"]
+    release: Annotated[str | None, "name of the level, for metadata.version"]
+    can_rise: Annotated[bool, "the brokers could run more than is agreed on"]
+
+
+class OfFeatures(TypedDict):
+    cluster_id: str | None
+    epoch: Annotated[int | None, "counts changes of levels"]
+
+
+FEATURES = Listing(
+    "features",
+    FeatureItem,
+    (
+        plain("FEATURE", "name"),
+        plain("LEVEL", "level", number=True),
+        plain("RELEASE", "release"),
+        plain("LOWEST", "lowest", number=True),
+        plain("HIGHEST", "highest", number=True),
+        plain("CAN-RISE", "can_rise"),
+    ),
+    also=OfFeatures,
+)

@@ -329,3 +329,10 @@ def _in_sync(view: ClusterView, place: TopicPartition) -> tuple[int, ...]:
 def unanswered(error: LogctlError) -> bool:
     """Whether no broker answered, as opposed to a refusal."""
     return isinstance(error, Unreachable | DeadlineExceeded)
+
+
+def active_controller(view: ClusterView) -> int:
+    """The leader of the metadata quorum: brokers of Apache Kafka name any broker as the controller."""
+    if view.quorum is None:
+        return view.controller_id
+    return -1 if view.quorum.leader_id is None else view.quorum.leader_id

@@ -30,11 +30,10 @@ from logctl.cli.local.up import (
     stop_all,
 )
 from logctl.cli.node.join import register_joining
-from logctl.cli.node.listing import register_listing
 from logctl.cli.node.remote import register_remote
 from logctl.cli.shell.command import telling
 from logctl.cli.shell.output import note
-from logctl.cli.shell.registered import add_changes
+from logctl.cli.shell.registered import add_changes, add_reads
 from logctl.durations import parse_timeout_s
 from logctl.errors import Declined, UsageError
 from logctl.local import local_nodes
@@ -46,7 +45,7 @@ if TYPE_CHECKING:
 node_app = typer.Typer(
     name="node", help="Run, format and inspect nodes, on this machine and on others.", no_args_is_help=True
 )
-register_listing(node_app)
+add_reads(node_app, "node")
 register_joining(node_app)
 register_remote(node_app)
 add_changes(node_app, "node")

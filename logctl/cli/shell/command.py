@@ -7,10 +7,9 @@ the session, the others are its own. A decorator here gives Typer a function who
 and which does around the command what all commands of its kind do:
 
     talking    -b -C --command-config -X --timeout            the command prints for itself
-    reading    those, -o --columns --sort --no-headers        the command returns a View, which is shown;
-               --schema, and --watch where it makes sense     with --watch again and again
-    monitoring the same                                       the command returns a function for the View of each round
-    watching   the same                                       repeats without --watch too, up to a last round
+    reading    those, -o --columns --sort --no-headers        the command returns a View, which is shown
+               --schema
+    polling    the same, and --watch where it makes sense     the command returns a function for the View of each round
     telling    -o --columns --sort --no-headers --schema      the command reads files of this machine, and returns a
                                                               View
     changing   those of talking, -o -y --confirm --dry-run    the command returns an Operation, which goes the same way
@@ -24,6 +23,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import typer
@@ -36,13 +36,12 @@ from logctl.errors import UsageError
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from logctl.admin.catalogue.read_registry import Poll, Repeat
     from logctl.admin.changes.operation import Operation, Unresolved
-    from logctl.admin.contexts.session import ClusterTarget, Session
+    from logctl.admin.contexts.session import ClusterTarget
     from logctl.cli.shell.change import ChangeFlags
 
 Command = Callable[..., Any]
-Look = Callable[["Session"], View]
-"""One round of a listing."""
 Flags = dict[str, tuple[Any, Any]]
 """Name of a parameter -> its annotation and its default."""
 
@@ -88,42 +87,22 @@ def talking(command: Callable[..., int | None]) -> Command:
     return _with_flags(command, _CONNECTION, run)
 
 
-def reading(listing: Listing, *, watch: bool = False) -> Callable[[Callable[..., View]], Command]:
-    """A command that lists: (session, ...) -> View of `listing`."""
-
-    def decorate(command: Callable[..., View]) -> Command:
-        def begin(session: Session, **own: Any) -> Look:
-            return lambda now: command(now, **own)
-
-        return _listing(listing, command, begin, _WATCHING if watch else _READING)
-
-    return decorate
+def reading(listing: Listing) -> Callable[[Callable[..., View]], Command]:
+    """A command of the shell alone that ends with a listing: (session, ...) -> View of `listing`."""
+    return lambda command: _listing(listing, command, lambda session, **own: partial(command, **own), _READING)
 
 
-def monitoring(
-    listing: Listing, until: Callable[[View], bool] = lambda view: False
-) -> Callable[[Callable[..., Look]], Command]:
-    """A command that compares each round of --watch with those before it: (session, ...) -> Look. It is called once,
-    and what it returns in every round, up to one for which `until` holds."""
-    return lambda command: _listing(listing, command, command, _WATCHING, until)
-
-
-def watching(listing: Listing, until: Callable[[View], bool]) -> Callable[[Callable[..., View]], Command]:
-    """A command that lists again and again, every second if --watch does not say otherwise, until `until` holds."""
-
-    def decorate(command: Callable[..., View]) -> Command:
-        def begin(session: Session, **own: Any) -> Look:
-            return lambda now: command(now, **own)
-
-        return _listing(listing, command, begin, {**_READING, "watch": (options.Watch, "1s")}, until)
-
-    return decorate
+def polling(command: Callable[..., Poll], listing: Listing, watch: Repeat | None) -> Command:
+    """The command of a registered read: (session, ...) -> the function that reads each round."""
+    if watch is None:
+        return _listing(listing, command, command, _READING)
+    return _listing(listing, command, command, {**_READING, "watch": (options.Watch, watch.interval)}, watch.until)
 
 
 def _listing(
     listing: Listing,
     command: Callable[..., Any],
-    begin: Callable[..., Look],
+    begin: Callable[..., Poll],
     flags: Flags,
     until: Callable[[View], bool] = lambda view: False,
 ) -> Command:

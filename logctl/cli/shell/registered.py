@@ -1,4 +1,4 @@
-"""The shell's commands of the registered changes: made from the descriptions of arguments in `admin/changes/registry`.
+"""The shell's commands of the registered reads and changes, made from their definitions in `admin/catalogue`.
 
 Positional arguments are positional here as well, the others are options with the flags that all changes share. Flags
 that only the shell has, such as those of Apache's tools with a grammar of their own, are added by a function of the
@@ -13,15 +13,19 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cached_property
+from enum import Enum
+from functools import cached_property, partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 from typer.models import CommandInfo
 
-from logctl.admin.changes.registry import RegisteredChange, changes_of, find
-from logctl.cli.shell.command import Command, changing
+from logctl.admin.catalogue.read_registry import Poll, RegisteredRead
+from logctl.admin.changes.registry import CatalogueEntry, RegisteredChange, entries_of, find, module_of
+from logctl.admin.listings.listing import Listing, View
+from logctl.cli.shell.command import Command, changing, polling
+from logctl.cli.shell.exits import Exit
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
@@ -34,31 +38,60 @@ Arguments = dict[str, Any]
 ShellFlags = Callable[..., "dict[str, Any] | Operation | Unresolved"]
 """(arguments, *, flags of the shell alone) -> arguments, or an operation."""
 
+_EXIT_CODES: Final = {"ok": Exit.DONE, "failed": Exit.REFUSED, "pending": Exit.UNKNOWN}
 _REPEATED: Final = (tuple, dict)
 _TYPES: Final[dict[type, Any]] = {bool: bool, int: int | None, float: float | None, str: str | None}
-"""Type of an argument -> its type for Typer; a list of texts for every other."""
+"""Type of an argument -> its type for Typer; a list for every other."""
+
+
+def add_noun(
+    app: typer.Typer,
+    noun: str,
+    shell_flags: Mapping[str, ShellFlags] = MappingProxyType({}),
+    subgroups: Mapping[str, str] = MappingProxyType({}),
+) -> typer.Typer:
+    """Add a noun with its reads and changes; its help is the docstring of its catalogue module. `subgroups`: the help
+    of each first word of verbs that have two."""
+    group = typer.Typer(no_args_is_help=True, help=module_of(noun).__doc__)
+    for name, text in subgroups.items():
+        group.add_typer(typer.Typer(no_args_is_help=True, help=text), name=name)
+    add_reads(group, noun)
+    add_changes(group, noun, shell_flags)
+    app.add_typer(group, name=noun)
+    return group
+
+
+def add_reads(app: typer.Typer, noun: str) -> None:
+    """Add the command of every read of the noun."""
+    for read in entries_of(noun, RegisteredRead).values():
+        _add(app, read, partial(_read_command, read))
 
 
 def add_changes(app: typer.Typer, noun: str, shell_flags: Mapping[str, ShellFlags] = MappingProxyType({})) -> None:
     """Add the command of every change of the noun. `shell_flags`: by verb."""
-    for verb, change in changes_of(noun).items():
-        *groups, last = verb.split()
-        app_of_verb = _subgroup(app, groups[0]) if groups else app
-        app_of_verb.registered_commands.append(_ChangeCommand(last, change, shell_flags.get(verb)))
+    for verb, change in entries_of(noun, RegisteredChange).items():
+        _add(app, change, partial(_change_command, change, shell_flags.get(verb)))
 
 
-class _ChangeCommand(CommandInfo):
-    """The command of a change. Its function is made when Typer asks for it: a noun has many changes, of which a command
-    line names one at most."""
+def _add(app: typer.Typer, entry: CatalogueEntry, make: Callable[[], Command]) -> None:
+    *groups, verb = entry.verb.split()
+    commands = (_subgroup(app, groups[0]) if groups else app).registered_commands
+    commands.append(_LazyCommand(verb, make, hidden=bool(entry.replaced_by)))
+    for alias in ("ls", *entry.aliases) if verb == "list" else entry.aliases:
+        commands.append(_LazyCommand(alias, make, hidden=True))
 
-    def __init__(self, name: str, change: RegisteredChange, shell_flags: ShellFlags | None) -> None:
-        super().__init__(name, hidden=bool(change.replaced_by))
+
+class _LazyCommand(CommandInfo):
+    """A command whose function is made when Typer asks for it: a noun has many verbs, and a command line names one."""
+
+    def __init__(self, name: str, make: Callable[[], Command], *, hidden: bool) -> None:
+        super().__init__(name, hidden=hidden)
         del self.callback
-        self._change, self._shell_flags = change, shell_flags
+        self._make = make
 
     @cached_property
     def callback(self) -> Command:  # type: ignore[override]  # an attribute there
-        return command_of(self._change, self._shell_flags)
+        return self._make()
 
 
 def _subgroup(app: typer.Typer, name: str) -> typer.Typer:
@@ -68,34 +101,60 @@ def _subgroup(app: typer.Typer, name: str) -> typer.Typer:
     return found
 
 
-def command_of(change: RegisteredChange, shell_flags: ShellFlags | None = None) -> Command:
-    """The function that Typer makes the command from."""
+def _read_command(read: RegisteredRead) -> Command:
+    def begin(session: Session, **given: Any) -> Poll:
+        poll = read.poller({field.name: _value(field, given) for field in read.fields})
+        return lambda renewed: _completed(poll(renewed), read.listing, renewed)
 
+    _describe(begin, read, [f"logctl {read.name} {words}".rstrip() for words in read.example.splitlines() or [""]])
+    return polling(begin, read.listing, read.watch)
+
+
+def _completed(view: View, listing: Listing, session: Session) -> View:
+    """The view with its exit code, and with the cluster id where its document has that field."""
+    if "cluster_id" not in view.extra and listing.also is not None and "cluster_id" in listing.also.__annotations__:
+        cluster_id = session.cluster.cluster_id or session.cluster.refresh(session.deadline).cluster_id
+        view = view._replace(extra={"cluster_id": cluster_id, **view.extra})
+    return view._replace(code=_EXIT_CODES[view.outcome])
+
+
+def _change_command(change: RegisteredChange, shell_flags: ShellFlags | None) -> Command:
     def build(session: Session, **given: Any) -> Operation | Unresolved:
         arguments = {field.name: _value(field, given) for field in change.fields}
         meant = arguments if shell_flags is None else shell_flags(arguments, **given)
         return change.operation(meant) if isinstance(meant, dict) else meant
 
-    parameters = [parameter for field in change.fields for parameter in _parameters(field)]
+    parameters = []
     if shell_flags is not None:
         # Only the flags' own annotations are evaluated: the others exist for type checkers.
         flags = [*inspect.signature(shell_flags).parameters.values()][1:]
-        parameters += [one.replace(annotation=eval(one.annotation, shell_flags.__globals__)) for one in flags]
-    session = inspect.Parameter("session", inspect.Parameter.POSITIONAL_OR_KEYWORD)
-    build.__signature__ = inspect.Signature([session, *parameters])  # type: ignore[attr-defined]
-    build.__name__ = change.verb.replace("-", "_")
-    alias = f"\n\nThis command is kept for existing scripts. Use `logctl {change.replaced_by}` instead."
-    details = change.details + (alias if change.replaced_by else "")
-    build.__doc__ = f"{details}\n\n\b\nExample:\n  {change.command_line(change.example)}\n"
+        parameters = [one.replace(annotation=eval(one.annotation, shell_flags.__globals__)) for one in flags]
+    _describe(build, change, [change.command_line(change.example)], parameters)
     return changing(build)
 
 
+def _describe(
+    command: Command, entry: CatalogueEntry, examples: Sequence[str], shell_flags: Sequence[inspect.Parameter] = ()
+) -> None:
+    """Give the function the name, signature and help that Typer reads."""
+    session = inspect.Parameter("session", inspect.Parameter.POSITIONAL_OR_KEYWORD)
+    parameters = [parameter for field in entry.fields for parameter in _parameters(field)]
+    command.__signature__ = inspect.Signature([session, *parameters, *shell_flags])  # type: ignore[attr-defined]
+    command.__name__ = entry.verb.replace("-", "_")
+    paragraphs = [entry.details]
+    if entry.replaced_by:
+        paragraphs.append(f"This command is kept for existing scripts. Use `logctl {entry.replaced_by}` instead.")
+    title = "Examples" if len(examples) > 1 else "Example"
+    paragraphs.append(f"\b\n{title}:\n" + "".join(f"  {line}\n" for line in examples))
+    command.__doc__ = "\n\n".join(paragraphs)
+
+
 def with_arguments_of(noun: str, verb: str, names: Sequence[str]) -> Callable[[Command], Command]:
-    """For a command that lists: it takes these arguments of a change as well, with the same flags and help. The
+    """For a command of the shell: it takes these arguments of a change as well, with the same flags and help. The
     function gets them as its second parameter, by name, and its own flags behind that."""
 
     def decorate(command: Command) -> Command:
-        fields = [field for field in find(noun, verb).fields if field.name in names]
+        fields = find(noun, verb).fields_named(*names)
 
         def build(session: Session, **given: Any) -> Any:
             taken = {field.name: _value(field, given) for field in fields}
@@ -122,19 +181,26 @@ def with_arguments_of(noun: str, verb: str, names: Sequence[str]) -> Callable[[C
 def _parameters(field: ChangeArgument) -> Iterator[inspect.Parameter]:
     """The argument or option, and the hidden option of the names that it has besides."""
     repeated = field.type in _REPEATED
-    kind = _TYPES.get(field.type, list[str] | None)
+    kind = _shell_type(field)
     default = None if repeated else field.default
     if field.positional:
         shown = typer.Argument(metavar=_metavar(field), help=field.about.help)
     else:
         more = " May be repeated." if repeated else ""
         metavar = field.about.value or "|".join(field.choices) or None
-        shown = typer.Option(field.option, metavar=metavar, help=f"{field.about.help}{more}")
+        flags = field.option, *field.about.aliases
+        shown = typer.Option(*flags, metavar=metavar, help=f"{field.about.help}{more}", hidden=field.about.hidden)
     yield _parameter(field.name, Annotated[kind, shown], default)
     if field.about.also:
         hidden = typer.Option(*field.about.also, metavar=field.about.value or None, hidden=True)
         kind = list[str] | None if field.type is str else kind  # a second name is refused, not taken for the first
         yield _parameter(_also(field), Annotated[kind, hidden], False if field.type is bool else None)
+
+
+def _shell_type(field: ChangeArgument) -> Any:
+    if issubclass(field.type, Enum):
+        return field.type | None
+    return _TYPES.get(field.type, list[int] | None if field.element is int else list[str] | None)
 
 
 def _parameter(name: str, annotation: Any, default: Any) -> inspect.Parameter:

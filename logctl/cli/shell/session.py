@@ -15,9 +15,8 @@ from logctl.durations import parse_timeout_s
 @contextmanager
 def connected(target: ClusterTarget, timeout: str) -> Iterator[Session]:
     """The session that the common flags describe. Nothing is sent yet. Raises UsageError."""
-    with open_session(
-        target, parse_timeout_s(timeout), FrontEnd(ask_unseen, warn, announcer(), choose_unseen, waiting)
-    ) as session:
+    front_end = FrontEnd(ask_unseen, warn, announcer(), choose_unseen, waiting, note, _progress)
+    with open_session(target, parse_timeout_s(timeout), front_end) as session:
         yield session
 
 
@@ -37,5 +36,15 @@ def waiting() -> Iterator[Callable[[str], None]]:
 
     try:
         yield show
+    finally:
+        progress.clear()
+
+
+@contextmanager
+def _progress() -> Iterator[Callable[[str], None]]:
+    """Shows at most one line a second, at a terminal only."""
+    progress = Progress()
+    try:
+        yield lambda line: progress.show_line(line) if progress.due() else None
     finally:
         progress.clear()

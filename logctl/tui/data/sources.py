@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 from weakref import WeakKeyDictionary
@@ -11,9 +10,9 @@ from logctl.errors import LogctlError
 from logctl.tui.data.collect import PolledSource, ReadItems
 
 if TYPE_CHECKING:
+    from logctl.admin.catalogue.read_registry import Poll
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.health import ClusterView
-    from logctl.admin.nodes.health_monitor import HealthMonitor
     from logctl.admin.topics.topics import FoundTopics
     from logctl.client.routing import Cluster
 
@@ -24,6 +23,24 @@ _CHANGES_KEPT: Final = 200
 def reasons(failures: Mapping[str, LogctlError]) -> dict[str, str]:
     """Why items are missing, as text."""
     return {name: error.message for name, error in failures.items()}
+
+
+def poller(read: str, **arguments: Any) -> Poll:
+    """The function that reads each round of a registered read: 'topic size'."""
+    from logctl.admin.catalogue.read_registry import find_read
+
+    return find_read(read).poller(arguments)
+
+
+def read_rows(session: Session, read: str, **arguments: Any) -> ReadItems:
+    """The rows of one round of a registered read."""
+    view = poller(read, **arguments)(session)
+    return ReadItems(list(view.items), reasons(view.errors))
+
+
+def read_source(name: str, interval_s: float, read: str, **arguments: Any) -> PolledSource:
+    """A source with the rows of a registered read. Recordings store the rows under `name`."""
+    return PolledSource(name, interval_s, lambda session, visible: read_rows(session, read, **arguments))
 
 
 def of_metadata(session: Session, name: str, make: Callable[[FoundTopics], ReadItems]) -> ReadItems:
@@ -43,30 +60,29 @@ def of_metadata(session: Session, name: str, make: Callable[[FoundTopics], ReadI
 
 
 def _topics(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.topics.listing import listed
+    """The same object until the metadata changes: the read makes its rows only when they are iterated."""
+    view = poller("topic list")(session)
+    derived, key = session.cluster.derived, "topics of the dashboard"
+    if key not in derived:
+        derived[key] = ReadItems(list(view.items), reasons(view.errors))
+    items: ReadItems = derived[key]
+    return items
 
-    def make(found: FoundTopics) -> ReadItems:
-        return ReadItems([dict(listed(topic)) for topic in found.topics], reasons(found.failures))
 
-    return of_metadata(session, "topics of the dashboard", make)
-
-
-_monitors: WeakKeyDictionary[Cluster, HealthMonitor] = WeakKeyDictionary()
+_monitors: WeakKeyDictionary[Cluster, Poll] = WeakKeyDictionary()
 """Of each connection: whether a reassignment makes progress is seen by comparing two looks."""
 
 
 def _health(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.nodes.cluster_listing import health_item
     from logctl.admin.nodes.health import faulty_topics, partition_counts
-    from logctl.admin.nodes.health_monitor import HealthMonitor
 
-    monitor = _monitors.setdefault(session.cluster, HealthMonitor())
-    report = monitor.look(session.cluster, session.deadline)
-    whole: dict[str, Any] = dict(health_item(report, []))
+    view = _monitors.setdefault(session.cluster, poller("cluster health"))(session)
+    [health] = view.items
+    whole = {**health, "checks": []}
     findings = whole.pop("findings")
-    whole |= partition_counts(report.view)._asdict()
-    whole["faulty_topics"] = {name: counts._asdict() for name, counts in faulty_topics(report.view).items()}
-    whole["moves"] = _moves(report.view)
+    whole |= partition_counts(view.observed)._asdict()
+    whole["faulty_topics"] = {name: counts._asdict() for name, counts in faulty_topics(view.observed).items()}
+    whole["moves"] = _moves(view.observed)
     return ReadItems([{"name": f"{one['check']} {one['subject']}", **one} for one in findings], facts=whole)
 
 
@@ -100,14 +116,8 @@ def kept(session: Session, name: str, make: Callable[[], Kept]) -> Kept:
 
 
 def _lag(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.groups.groups import GroupSelection
-    from logctl.admin.groups.lag_listing import items_of
-    from logctl.admin.groups.lag_monitor import LagMonitor
-
-    monitor = kept(session, LAG.name, lambda: LagMonitor(GroupSelection()))
-    found = monitor.look(session.cluster, session.deadline)
-    items = [dict(item) for item in items_of(found, monitor, int(time.time() * 1000), summary=True)]
-    return ReadItems(items, reasons(found.failures))
+    view = kept(session, LAG.name, lambda: poller("group lag", summary=True))(session)
+    return ReadItems(sorted(view.items, key=lambda group: group["name"]), reasons(view.errors))
 
 
 def _produce_rate(session: Session, visible: Sequence[str]) -> ReadItems:

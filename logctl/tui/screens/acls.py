@@ -3,18 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from logctl.admin.access.acl_listing import LISTED
 from logctl.errors import UsageError
 from logctl.tui.control.actions import ONE, SOME, Action, Dashboard, changes
-from logctl.tui.data.collect import Item, PolledSource
+from logctl.tui.data.collect import Item
 from logctl.tui.optional import OptionalView, optional_source
 from logctl.tui.widgets.columns import WARNING, TableColumn, all_listed
-
-if TYPE_CHECKING:
-    from logctl.admin.access.acl_listing import ListedAcl
-    from logctl.admin.contexts.session import Session
 
 _ARGUMENTS: Final = {
     "topic": "topic",
@@ -26,15 +22,7 @@ _ARGUMENTS: Final = {
 """Type of a resource -> the argument of `acl grant` and `acl revoke` that names it."""
 
 
-def _read(session: Session) -> list[ListedAcl]:
-    from logctl.admin.access.acl_listing import acl_item
-    from logctl.admin.access.acl_rules import Filter
-    from logctl.admin.access.acls import list_rules
-
-    return [acl_item(rule) for rule in list_rules(session.cluster, Filter(), session.deadline)]
-
-
-ACLS: Final = optional_source("ACLs", "DescribeAcls", 10.0, _read)
+ACLS: Final = optional_source("ACLs", "DescribeAcls", 10.0, "acl list")
 
 
 def _described(items: Sequence[Item]) -> dict[str, Any]:
@@ -106,6 +94,8 @@ def _explain(dashboard: Dashboard, items: Sequence[Item]) -> None:
 class AclsView(OptionalView):
     name = "acls"
     title = "ACLs"
+    read = "acl list"
+    source = ACLS
     actions = (
         changes(
             "acls.grant",
@@ -134,16 +124,8 @@ class AclsView(OptionalView):
         ),
     )
 
-    def sources(self) -> Sequence[PolledSource]:
-        return (ACLS,)
-
     def columns(self) -> Sequence[TableColumn]:
-        return all_listed(
-            LISTED.columns, {"PERMISSION": lambda item: WARNING if item["permission"] == "deny" else ""}
-        )
-
-    def command(self) -> str:
-        return "logctl acl list"
+        return all_listed(LISTED.columns, {"PERMISSION": lambda item: WARNING if item["permission"] == "deny" else ""})
 
 
 VIEW = AclsView

@@ -9,13 +9,12 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, count, duration, plain
 from logctl.admin.topics.listing import LISTED, SIZED
 from logctl.tui.control.actions import changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import reasons
+from logctl.tui.data.sources import read_rows, reasons
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import NOT_READ, TableColumn, figure, listed
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.admin.topics.compaction import CompactedReplica
 
 _POLICY: Final = "cleanup.policy"
 _NUMBERS: Final = {
@@ -83,21 +82,19 @@ def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
 
 def _status(session: Session, visible: Sequence[str]) -> ReadItems:
     """How dirty the topics in the window are: the dirtiest partition of each, and how many cannot be cleaned."""
-    from logctl.admin.topics.compaction import compaction_status
-
     names = [name for name in visible if ":" not in name]
     if not names:
         return ReadItems(())
-    found = compaction_status(session.cluster, names, session.deadline)
-    by_topic: dict[str, list[CompactedReplica]] = {}
-    for one in found.replicas:
-        by_topic.setdefault(one.place[0], []).append(one)
-    return ReadItems([_summary(name, of_topic) for name, of_topic in by_topic.items()], reasons(found.failures))
+    found = read_rows(session, "compact status", topics=names, replicas=True)
+    by_topic: dict[str, list[Item]] = {}
+    for one in found.items:
+        by_topic.setdefault(one["topic"], []).append(one)
+    return ReadItems([_summary(name, of_topic) for name, of_topic in by_topic.items()], found.errors)
 
 
-def _summary(name: str, replicas: Sequence[CompactedReplica]) -> dict[str, Any]:
-    ratios = [one.dirty_ratio for one in replicas if one.dirty_ratio is not None]
-    states = {one.state for one in replicas}
+def _summary(name: str, replicas: Sequence[Item]) -> dict[str, Any]:
+    ratios = [one["dirty_ratio"] for one in replicas if one["dirty_ratio"] is not None]
+    states = {one["state"] for one in replicas}
     return {
         "name": name,
         "state": next((state for state in _STATES if state in states), "unknown"),

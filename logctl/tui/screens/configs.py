@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.configs.listing import SETTINGS
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.view import ResourceView
+from logctl.tui.data.sources import read_rows
+from logctl.tui.read_view import ReadView
 from logctl.tui.widgets.columns import MUTED, TableColumn, listed
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ _ARGUMENTS: Final = {
     "client-metrics": "client_metrics",
     "broker-logger": "broker_logger",
 }
-"""Kind of an entity -> the argument that names it in changes, and with dashes in the shell."""
+"""Kind of an entity -> the argument that names it in reads and changes."""
 _SHOWN: Final = ("NAME", "VALUE", "FROM", "DEFAULT")
 _NAME_CELLS: Final = 40
 _SPARE: Final = {"FROM": 1, "DEFAULT": 2}
@@ -50,9 +50,13 @@ def _default(item: Item) -> object:
     return item["default"] if _differs(item) else ""
 
 
+def _naming(kind: str, name: str) -> dict[str, Any]:
+    """The argument that names an entity."""
+    return {_ARGUMENTS[kind]: True if kind == "all" else [name]}
+
+
 def _whose(item: Item) -> dict[str, Any]:
-    kind = item["entity_kind"]
-    return {_ARGUMENTS[kind]: True if kind == "all" else [item["entity_name"]]}
+    return _naming(item["entity_kind"], item["entity_name"])
 
 
 def _edit(items: Sequence[Item]) -> Mapping[str, Any]:
@@ -61,10 +65,11 @@ def _edit(items: Sequence[Item]) -> Mapping[str, Any]:
     return {**_whose(items[0]), "settings": settings}
 
 
-class ConfigsView(ResourceView):
+class ConfigsView(ReadView):
     name = "configs"
     title = "Settings of"
     needs = "topic"
+    read = "config list"
     actions = (
         changes("configs.set", "Edit", ("config", "set"), _edit, "e|enter"),
         changes(
@@ -87,22 +92,18 @@ class ConfigsView(ResourceView):
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         super().__init__(store, argument)
         self._entity = entity_of(argument)
-        self._source = PolledSource(f"settings of {self._entity}", 10.0, self._read)
+        self.source = PolledSource(f"settings of {self._entity}", 10.0, self._read)
 
     @property
     def heading(self) -> str:
         return f"{self.title} {self._entity}"
 
+    def arguments(self) -> Mapping[str, Any]:
+        return {**_naming(self._entity.kind, self._entity.name), "everything": True}
+
     def _read(self, session: Session, visible: Sequence[str]) -> ReadItems:
-        from logctl.admin.configs.listing import setting_item
-        from logctl.client.configs import describe_settings
-
-        configs = describe_settings(session.cluster, self._entity, session.deadline)
-        items = [setting_item(self._entity, config) for config in configs]
+        items = read_rows(session, self.read, **self.arguments()).items
         return ReadItems(sorted(items, key=lambda item: (not _differs(item), item["name"])))
-
-    def sources(self) -> Sequence[PolledSource]:
-        return (self._source,)
 
     def columns(self) -> Sequence[TableColumn]:
         """A setting with its default value is muted, and its default not repeated."""
@@ -119,11 +120,6 @@ class ConfigsView(ResourceView):
             if column.title != "OF"
         ]
         return [column._replace(least=_NAME_CELLS) if column.title == "NAME" else column for column in columns]
-
-    def command(self) -> str:
-        option = f"--{_ARGUMENTS[self._entity.kind].replace('_', '-')}"
-        name = [] if self._entity.kind == "all" else [self._entity.name]
-        return shlex.join(["logctl", "config", "list", option, *name, "--all"])
 
 
 VIEW = ConfigsView

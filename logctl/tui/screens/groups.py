@@ -9,7 +9,7 @@ from logctl.admin.groups.lag_listing import SUMMARY
 from logctl.admin.groups.listing import LISTED
 from logctl.tui.control.actions import ONE, changes, names, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import LAG, kept, reasons
+from logctl.tui.data.sources import LAG, kept, read_rows
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import ALERT, GOOD, MUTED, WARNING, TableColumn, figure, listed
 
@@ -37,12 +37,9 @@ def behind_style(item: Item) -> str:
 
 def _read(session: Session, visible: Sequence[str]) -> ReadItems:
     """The names. A group whose coordinator does not answer is kept as it was seen last, with the reason."""
-    from logctl.admin.groups.groups import GroupSelection, list_groups
-    from logctl.admin.groups.listing import listed as item_of
-
-    found = list_groups(session.cluster, GroupSelection(), session.deadline)
-    silent = {name.removeprefix("broker "): error.message for name, error in found.failures.items()}
-    items: dict[str, Item] = {group.name: {**item_of(group), "trouble": ""} for group in found.groups}
+    found = read_rows(session, "group list")
+    silent = {name.removeprefix("broker "): message for name, message in found.errors.items()}
+    items: dict[str, Item] = {group["name"]: {**group, "trouble": ""} for group in found.items}
     seen: dict[str, Item] = kept(session, "groups", dict)
     for name, item in seen.items():
         coordinator = item["coordinator"]
@@ -51,7 +48,7 @@ def _read(session: Session, visible: Sequence[str]) -> ReadItems:
             items[name] = {**item, "state": None, "trouble": trouble}
     seen.clear()
     seen.update(items)
-    return ReadItems([items[name] for name in sorted(items)], reasons(found.failures))
+    return ReadItems([items[name] for name in sorted(items)], found.errors)
 
 
 _REASON_CELLS: Final = 30

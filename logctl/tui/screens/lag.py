@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import shlex
-import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.groups.lag_listing import LAG
 from logctl.tui.control.actions import changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import kept, reasons
+from logctl.tui.data.sources import kept, poller, reasons
+from logctl.tui.read_view import ReadView
 from logctl.tui.screens.groups import TARGETS, behind_style, verdict_style
-from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import TableColumn, listed
 
 if TYPE_CHECKING:
@@ -36,11 +34,12 @@ def _reset(items: Sequence[Item]) -> Mapping[str, Any]:
     return {"groups": [items[0]["group"]], "topic": _places(items), **dict.fromkeys((*TARGETS, "to_offset"))}
 
 
-class LagView(ResourceView):
+class LagView(ReadView):
     name = "lag"
     title = "Lag of"
     needs = "group"
     sorted_by = ("LAG", True)
+    read = "group lag"
     actions = (
         opens("lag.messages", "Messages", "messages", "m", "topic"),
         opens("lag.members", "Members", "members", "M", "group"),
@@ -56,26 +55,20 @@ class LagView(ResourceView):
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         super().__init__(store, argument)
-        self._source = PolledSource(f"lag of {argument}", 2.0, self._read)
+        self.source = PolledSource(f"lag of {argument}", 2.0, self._read)
+
+    def arguments(self) -> Mapping[str, Any]:
+        return {"groups": [self.argument]}
 
     def _read(self, session: Session, visible: Sequence[str]) -> ReadItems:
-        from logctl.admin.groups.groups import GroupSelection
-        from logctl.admin.groups.lag_listing import items_of
-        from logctl.admin.groups.lag_monitor import LagMonitor
-
-        group = self.argument
-        monitor = kept(session, self._source.name, lambda: LagMonitor(GroupSelection((group,))))
-        found = monitor.look(session.cluster, session.deadline, times=True)
+        view = kept(session, self.source.name, lambda: poller(self.read, **self.arguments(), time=True))(session)
         items = [
-            {"name": f"{one['topic']}-{one['partition']}", "group": group, **one}
-            for item in items_of(found, monitor, int(time.time() * 1000), summary=False)
-            if item["name"] == group
-            for one in item["partitions"]
+            {"name": f"{partition['topic']}-{partition['partition']}", "group": self.argument, **partition}
+            for group in view.items
+            if group["name"] == self.argument
+            for partition in group["partitions"]
         ]
-        return ReadItems(items, reasons(found.failures))
-
-    def sources(self) -> Sequence[PolledSource]:
-        return (self._source,)
+        return ReadItems(items, reasons(view.errors))
 
     def columns(self) -> Sequence[TableColumn]:
         styles = {"LAG": behind_style, "TIME-LAG": behind_style, "VERDICT": verdict_style}
@@ -94,9 +87,6 @@ class LagView(ResourceView):
 
     def notice(self) -> str:
         return "the group has no offsets and reads nothing"
-
-    def command(self) -> str:
-        return shlex.join(["logctl", "group", "lag", self.argument])
 
 
 VIEW = LagView

@@ -3,30 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-from logctl.admin.access.quota_listing import LISTED
 from logctl.tui.control.actions import ONE, changes
-from logctl.tui.data.collect import Item, PolledSource
+from logctl.tui.data.collect import Item
 from logctl.tui.optional import OptionalView, optional_source
-from logctl.tui.widgets.columns import TableColumn, all_listed
-
-if TYPE_CHECKING:
-    from logctl.admin.access.quota_listing import ListedQuota
-    from logctl.admin.contexts.session import Session
 
 _ARGUMENTS: Final = {"user": "user", "client-id": "client", "ip": "ip"}
 """Part of an entity -> the argument that names it; that of the default ends in `_defaults`."""
 
 
-def _read(session: Session) -> list[ListedQuota]:
-    from logctl.admin.access.quota_listing import quota_item
-    from logctl.admin.access.quotas import list_quotas
-
-    return [quota_item(quota) for quota in list_quotas(session.cluster, session.deadline)]
-
-
-QUOTAS: Final = optional_source("quotas", "DescribeClientQuotas", 10.0, _read)
+QUOTAS: Final = optional_source("quotas", "DescribeClientQuotas", 10.0, "quota list")
 
 
 def _whose(item: Item) -> dict[str, Any]:
@@ -46,6 +33,8 @@ def _edit(items: Sequence[Item]) -> Mapping[str, Any]:
 class QuotasView(OptionalView):
     name = "quotas"
     title = "Quotas"
+    read = "quota list"
+    source = QUOTAS
     actions = (
         changes(
             "quotas.new",
@@ -65,15 +54,6 @@ class QuotasView(OptionalView):
             ONE,
         ),
     )
-
-    def sources(self) -> Sequence[PolledSource]:
-        return (QUOTAS,)
-
-    def columns(self) -> Sequence[TableColumn]:
-        return all_listed(LISTED.columns)
-
-    def command(self) -> str:
-        return "logctl quota list"
 
 
 VIEW = QuotasView

@@ -9,25 +9,22 @@ from weakref import WeakKeyDictionary
 from logctl.admin.moves.move_listing import LISTED
 from logctl.tui.control.actions import NOTHING, changes, opens
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
+from logctl.tui.data.sources import poller
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import WARNING, TableColumn, all_listed
 
 if TYPE_CHECKING:
+    from logctl.admin.catalogue.read_registry import Poll
     from logctl.admin.contexts.session import Session
-    from logctl.admin.moves.monitor import MoveMonitor
     from logctl.client.routing import Cluster
 
-_monitors: WeakKeyDictionary[Cluster, MoveMonitor] = WeakKeyDictionary()
+_monitors: WeakKeyDictionary[Cluster, Poll] = WeakKeyDictionary()
 """Of each connection: rates are found by comparing looks."""
 
 
 def _moves(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.moves.monitor import MoveMonitor
-    from logctl.admin.moves.move_listing import listed
-
-    monitor = _monitors.setdefault(session.cluster, MoveMonitor())
-    found = monitor.look(session.cluster, session.deadline)
-    return ReadItems([dict(listed(one)) for one in found.moves])
+    view = _monitors.setdefault(session.cluster, poller("partition moves"))(session)
+    return ReadItems(list(view.items))
 
 
 def _throttles(session: Session, visible: Sequence[str]) -> ReadItems:

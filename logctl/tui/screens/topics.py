@@ -3,31 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from logctl.admin.listings.columns import plain
 from logctl.admin.listings.units import UNKNOWN
 from logctl.admin.topics.listing import LISTED, SIZED
 from logctl.tui.control.actions import ONE, changes, names, opens
-from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import HEALTH, TOPICS, reasons
+from logctl.tui.data.collect import Item, PolledSource
+from logctl.tui.data.sources import HEALTH, TOPICS, read_source
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import ALERT, NOT_READ, WARNING, TableColumn, all_listed, figure, listed
 
-if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
-
-
-def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
-    from logctl.admin.topics.listing import sized
-    from logctl.admin.topics.sizes import topic_sizes
-    from logctl.admin.topics.topics import TopicSelection
-
-    found = topic_sizes(session.cluster, TopicSelection(), session.deadline)
-    return ReadItems([dict(sized(topic)) for topic in found.topics], reasons(found.failures))
-
-
-SIZES: Final = PolledSource("topic sizes", 10.0, _sizes)
+SIZES: Final = read_source("topic sizes", 10.0, "topic size")
 
 _FAULTS: Final = {"offline": "offline", "under_min_isr": "under min ISR", "under_replicated": "under-replicated"}
 """The worst first."""

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.transactions.listing import DESCRIBED, LISTED
-from logctl.errors import UsageError
+from logctl.errors import LogctlError, UsageError
 from logctl.tui.control.actions import ONE, changes
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
-from logctl.tui.data.sources import reasons
+from logctl.tui.data.sources import read_rows, reasons
 from logctl.tui.view import ResourceView
 from logctl.tui.widgets.columns import ALERT, MUTED, NOT_READ, WARNING, TableColumn, listed
 
@@ -18,7 +19,6 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.listings.columns import Column
     from logctl.admin.transactions.producers import Hanging
-    from logctl.admin.transactions.states import TransactionOverview
 
 HANGS: Final = "Hanging"
 _OLDER_THAN_MS: Final = 900_000
@@ -30,32 +30,19 @@ _DESCRIBED_AT_MOST: Final = 500
 def _transactions(session: Session, visible: Sequence[str]) -> ReadItems:
     """All transactional ids, with details of those in the window and of those with an open transaction. Only ids that
     exist are asked about: to look for the coordinator of another one creates the topic of transactions."""
-    from logctl.admin.transactions.listing import described
-    from logctl.admin.transactions.states import OPEN_STATES, Wanted, describe_transactions, list_transactions
+    from logctl.admin.transactions.states import OPEN_STATES
     from logctl.client.link import NotOffered
 
     try:
-        found = list_transactions(session.cluster, Wanted(), session.deadline)
+        found = read_rows(session, "txn list")
     except NotOffered:
         return ReadItems((), facts={"offered": False})
-    still_open = [one.transactional_id for one in found.transactions if one.state in OPEN_STATES][:_DESCRIBED_AT_MOST]
-    wanted = {*still_open, *visible} & {one.transactional_id for one in found.transactions}
-    now_ms = int(time.time() * 1000)
-    details: dict[str, Mapping[str, Any]] = {}
-    if wanted:
-        told = describe_transactions(session.cluster, sorted(wanted), session.deadline)
-        details = {one.transactional_id: described(one, now_ms) for one in told.transactions}
-    items = [{**_listed(one), **details.get(one.transactional_id, {})} for one in found.transactions]
-    return ReadItems(items, reasons(found.failures))
-
-
-def _listed(one: TransactionOverview) -> dict[str, Any]:
-    return {
-        "name": one.transactional_id,
-        "coordinator": one.coordinator,
-        "producer_id": one.producer_id,
-        "state": one.state,
-    }
+    still_open = [item["name"] for item in found.items if item["state"] in OPEN_STATES][:_DESCRIBED_AT_MOST]
+    details: Mapping[str, Item] = {}
+    if wanted := {*still_open, *visible} & found.by_name.keys():
+        with suppress(LogctlError):  # an id can expire, or its coordinator fail: the row then has no details
+            details = read_rows(session, "txn describe", ids=sorted(wanted)).by_name
+    return ReadItems([{**item, **details.get(item["name"], {})} for item in found.items], found.errors)
 
 
 def _hanging(session: Session, visible: Sequence[str]) -> ReadItems:

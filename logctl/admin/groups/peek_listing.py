@@ -1,22 +1,16 @@
-"""logctl group peek: the records that a group is stuck at."""
+"""The listing of the records at a group's committed offsets."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Literal, TypedDict
 
-import typer
-
 from logctl.admin.listings.cells import or_dash
 from logctl.admin.listings.columns import DETAIL, Column, moment, plain
-from logctl.admin.listings.listing import Listing, Nested, OfCluster, View
+from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
-from logctl.cli.group.arguments import Named, Topics, names_of
-from logctl.cli.shell.command import reading, required
-from logctl.errors import UsageError
 
 if TYPE_CHECKING:
-    from logctl.admin.contexts.session import Session
     from logctl.admin.groups.peek import Peeked, Record
 
 _CELL = 60
@@ -74,35 +68,7 @@ PEEKED = Listing(
 )
 
 
-@reading(PEEKED)
-def peek_command(
-    session: Session,
-    group: Annotated[str | None, typer.Argument(metavar="GROUP", help="The group's name.")] = None,
-    named: Named = None,
-    topic: Topics = None,
-    after: Annotated[int, typer.Option("-n", "--after", help="Unread records to show of each partition.")] = 1,
-    before: Annotated[int, typer.Option("--before", help="Records just read to show before these.")] = 1,
-) -> View:
-    """Show the records at a group's position in each partition that it lags in: what it reads next.
-
-    With --topic also where it does not lag. Nothing is committed, and the group is not joined.
-
-    \b
-    Example:
-      logctl group peek billing -n 3
-    """
-    from logctl.admin.groups.peek import peek
-    from logctl.admin.groups.reset import parse_scope
-
-    names = required(names_of([group] if group else [], named), "no group was named")
-    if len(names) > 1:
-        raise UsageError(f"one group at a time can be peeked at, not {len(names)}")
-    scope = parse_scope(topic or ())
-    found = peek(session.cluster, names[0], session.deadline, scope=scope, before=before, after=after)
-    return PEEKED.view([_item(peeked) for peeked in found.groups], found.failures, cluster_id=found.cluster_id)
-
-
-def _item(peeked: Peeked) -> PeekedPartition:
+def peeked_item(peeked: Peeked) -> PeekedPartition:
     entry = peeked.entry
     return {
         "name": f"{entry.topic}-{entry.partition}",

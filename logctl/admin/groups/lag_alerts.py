@@ -5,10 +5,8 @@ from __future__ import annotations
 import operator
 import re
 from collections.abc import Callable, Iterable, Mapping
-from enum import Enum
-from typing import Annotated, Any, Final, NamedTuple
-
-import typer
+from enum import StrEnum
+from typing import Any, Final, NamedTuple
 
 from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
@@ -18,26 +16,12 @@ _COMPARISONS: Final[Mapping[str, Callable[[float, float], bool]]] = {
 }  # fmt: skip
 
 
-class FailOn(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
+class FailOn(StrEnum):
     ANY = "any"
     WARNING = "warning"
     REWINDING = "rewinding"
     STALLED = "stalled"
     STOPPED = "stopped"
-
-
-LagLimit = Annotated[
-    str | None, typer.Option("--lag", metavar="'>N'", help="Only groups whose total lag matches: '>1000', '<=10'.")
-]
-TimeLagLimit = Annotated[
-    str | None,
-    typer.Option(
-        "--time-lag", metavar="'>DURATION'", help="Only groups with an oldest unread record of this age: '>5m'."
-    ),
-]
-FailOnVerdict = Annotated[
-    FailOn | None, typer.Option("--fail-on", help="Exit with code 1 when a group has this verdict or a worse one.")
-]
 
 
 class Alerts(NamedTuple):
@@ -55,15 +39,14 @@ class Alerts(NamedTuple):
         """Whether the group is within the limits. A group with an unknown value is not."""
         return _within(self.lag, group["total_lag"]) and _within(self.time_lag, group["time_lag_ms"])
 
-    def code(self, groups: Iterable[Mapping[str, Any]]) -> int:
-        """The exit code for the groups shown."""
+    def fails(self, groups: Iterable[Mapping[str, Any]]) -> bool:
+        """Whether a group has the verdict of --fail-on, or a worse verdict."""
         from logctl.admin.groups.lag_verdict import SEVERITY
-        from logctl.cli.shell.exits import Exit
 
         if self.fail_on is None:
-            return Exit.DONE
+            return False
         least = -1 if self.fail_on is FailOn.ANY else SEVERITY[self.fail_on.value]
-        return Exit.REFUSED if any(SEVERITY[group["verdict"]] >= least for group in groups) else Exit.DONE
+        return any(SEVERITY[group["verdict"]] >= least for group in groups)
 
 
 def alerts(lag: str | None, time_lag: str | None, fail_on: FailOn | None) -> Alerts:

@@ -1,23 +1,18 @@
-"""logctl record offsets: where partitions begin and end, and where a moment in time falls.
-
-What the command works with is imported when it runs: its help and its usage errors cost nothing but Typer.
-"""
+"""Reads of the offsets of records."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, TypedDict
 
-import typer
-
+from logctl.admin.catalogue.read_registry import Repeat, read
+from logctl.admin.catalogue.topic_arguments import PartitionNumbers, TopicPatterns, TopicRegex
+from logctl.admin.changes.arguments import Argument
 from logctl.admin.listings.columns import USEFUL, Column, moment, plain
 from logctl.admin.listings.listing import Listing, OfCluster, View
-from logctl.cli.record.options import Partitions
-from logctl.cli.shell.command import reading
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from logctl.admin.contexts.session import Session
     from logctl.admin.records.offsets import LogOffsets
     from logctl.client.positions import TopicPartition
@@ -52,47 +47,38 @@ OFFSETS = Listing(
 )
 
 
-@reading(OFFSETS, watch=True)
-def offsets_command(
+@read(OFFSETS, example="orders --time 2026-01-31T12:00:00Z", watch=Repeat())
+def offsets(
     session: Session,
-    topics: Annotated[
-        list[str] | None, typer.Argument(metavar="[TOPIC]...", help="Names or shell patterns; all by default.")
-    ] = None,
-    regex: Annotated[
-        str | None,
-        typer.Option(
-            "--topic", metavar="REGEX,...", help="Names or regular expressions, as kafka-get-offsets takes them."
-        ),
-    ] = None,
+    topics: TopicPatterns = (),
+    *,
+    regex: TopicRegex = None,
     time: Annotated[
         str | None,
-        typer.Option(
-            "--time",
-            metavar="TIME",
-            help="What OFFSET shows: latest, earliest, max-timestamp, ISO 8601 or milliseconds, ... "
+        Argument(
+            "The offset to look up: latest, earliest, max-timestamp, or a time as ISO 8601 or epoch milliseconds. "
             "Default: max-timestamp; latest before Apache Kafka 3.0.",
+            "TIME",
         ),
     ] = None,
-    partitions: Partitions = None,
-    numbers: Annotated[str | None, typer.Option("--partitions", metavar="0,1", hidden=True)] = None,
+    partitions: PartitionNumbers = (),
+    numbers: Annotated[
+        str | None, Argument("Partition numbers, as in kafka-get-offsets.", "0,1", "--partitions", hidden=True)
+    ] = None,
     exclude_internal: Annotated[
-        bool, typer.Option("--exclude-internal", "--exclude-internal-topics", help="Leave out the cluster's own.")
+        bool, Argument("Leave out internal topics.", aliases=("--exclude-internal-topics",))
     ] = False,
 ) -> View:
-    """Show where partitions begin and end, and the offset of their newest record or of a moment in time.
+    """Show the earliest and latest offsets of partitions, and the offset of the newest record or of a given time.
 
     Replaces kafka-get-offsets.
-
-    \b
-    Example:
-      logctl record offsets orders --time 2026-01-31T12:00:00Z
     """
     from logctl.admin.records.offsets import by_name, default_when, look_up, parse_when
     from logctl.admin.topics.topics import list_topics, selection_of
 
     when = None if time is None else parse_when(time)
     wanted = _numbers(partitions, numbers)
-    meant = selection_of(topics or (), regex, internal=not exclude_internal)
+    meant = selection_of(topics, regex, internal=not exclude_internal)
     found = list_topics(session.cluster, meant, session.deadline)
     places = [(topic.name, one.number) for topic in found.topics for one in topic.partitions]
     places = [place for place in places if not wanted or place[1] in wanted]
@@ -100,14 +86,14 @@ def offsets_command(
         raise UsageError(f"none of these topics has partition {', '.join(map(str, sorted(wanted)))}")
     if when is None:
         when = default_when(session.cluster, session.deadline)
-    told, failures = look_up(session.cluster, places, when, session.deadline)
-    items = [_item(place, offsets) for place, offsets in told.items()]
+    looked_up, failures = look_up(session.cluster, places, when, session.deadline)
+    items = [_item(place, offsets) for place, offsets in looked_up.items()]
     return OFFSETS.view(items, {**found.failures, **by_name(failures)}, cluster_id=found.cluster_id)
 
 
-def _numbers(partitions: Sequence[int] | None, text: str | None) -> set[int]:
+def _numbers(partitions: Sequence[int], text: str | None) -> set[int]:
     try:
-        return {*(partitions or ()), *(int(number) for number in (text or "").split(",") if number.strip())}
+        return {*partitions, *(int(number) for number in (text or "").split(",") if number.strip())}
     except ValueError:
         raise UsageError(f"--partitions {text}: numbers joined by ',' were expected") from None
 

@@ -1,0 +1,130 @@
+"""Every read that front ends offer, by noun and verb: its arguments, its listing, and its fact for playbooks.
+
+Theory of operation
+-------------------
+A read is a function in `catalogue/<noun>.py`, beside the noun's changes, with the same kind of signature after the
+session:
+
+    @read(LISTED, example="--owner User:ann")
+    def list_(session: Session, *, owner: Annotated[str | None, Argument("Only tokens of this owner.")] = None) -> View:
+        '''List delegation tokens.'''
+
+The shell makes a command of it, the dashboard polls it for the rows of a view, and with `fact=` playbooks see it as a
+variable. A read that compares each round with earlier rounds (rates, stalled moves) returns a function that reads one
+round. A read prints nothing: notes and progress go to `session.front_end`. It need not fetch the cluster id, which the
+shell adds to its documents.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from logctl.admin.changes.arguments import ChangeArgument, fields_of
+from logctl.admin.changes.registry import CatalogueEntry, entries_of, nouns
+from logctl.admin.listings.listing import Listing, View
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.admin.nodes.health import ClusterView
+
+Poll = Callable[["Session"], View]
+"""Reads one round."""
+
+
+class RowsFact(NamedTuple):
+    """A playbook variable that holds the rows of a read without arguments. `fields`: the TypedDict of an entry, which
+    `of_row` makes of a row."""
+
+    name: str
+    fields: type
+    of_row: Callable[[Any], Mapping[str, Any]] = dict
+
+
+class SnapshotFact(NamedTuple):
+    """A playbook variable about brokers or partitions. All of these are made from one snapshot of the cluster, so that
+    they agree with each other and a plan can show the effect of its earlier steps. `parts`: what the snapshot must
+    hold; None for everything that the health checks need."""
+
+    name: str
+    fields: type
+    parts: tuple[str, ...] | None
+    of_snapshot: Callable[[ClusterView], Any]
+
+
+class Repeat(NamedTuple):
+    """How --watch repeats a read: up to a round for which `until` holds, and at `interval` without the option."""
+
+    until: Callable[[View], bool] = lambda view: False
+    interval: str | None = None
+
+
+class RegisteredRead(CatalogueEntry):
+    """One read. `example`: what follows the verb in the help's examples, a line each. `watch`: None where the command
+    has no --watch. `shares` returns arguments defined elsewhere, which the function takes as `**keywords`."""
+
+    def __init__(
+        self,
+        function: Callable[..., View | Poll],
+        listing: Listing,
+        example: str,
+        watch: Repeat | None,
+        fact: RowsFact | SnapshotFact | None,
+        shares: Callable[[], Iterable[ChangeArgument]],
+        **naming: Any,
+    ) -> None:
+        super().__init__(function, **naming)
+        self.listing = listing
+        self.example = example
+        self.watch = watch
+        self.fact = fact
+        self._shares = shares
+
+    @cached_property
+    def fields(self) -> tuple[ChangeArgument, ...]:
+        return (*self._shares(), *fields_of(self._function))
+
+    def poller(self, arguments: Mapping[str, Any]) -> Poll:
+        """A function that reads a round at each call, and remembers what rounds compare. Raises UsageError."""
+        given = {field.name: field.default for field in self.fields} | self._checked(arguments)
+        monitor: Poll | None = None
+
+        def poll(session: Session) -> View:
+            nonlocal monitor
+            result: View | Poll = monitor or self._function(session, **given)
+            if isinstance(result, View):
+                return result
+            monitor = result
+            return result(session)
+
+        return poll
+
+
+def read(
+    listing: Listing,
+    *,
+    example: str = "",
+    watch: Repeat | None = None,
+    fact: RowsFact | SnapshotFact | None = None,
+    shares: Callable[[], Iterable[ChangeArgument]] = tuple,
+    verb: str = "",
+    aliases: tuple[str, ...] = (),
+    replaced_by: str = "",
+) -> Callable[[Callable[..., View | Poll]], RegisteredRead]:
+    """Register a function of a catalogue module as a read."""
+    return lambda function: RegisteredRead(
+        function, listing, example, watch, fact, shares, verb=verb, aliases=aliases, replaced_by=replaced_by
+    )
+
+
+def find_read(name: str) -> RegisteredRead:
+    """The read of a command: 'topic list'."""
+    noun, _, verb = name.partition(" ")
+    return entries_of(noun, RegisteredRead)[verb]
+
+
+def reads() -> Iterator[RegisteredRead]:
+    """All reads, noun by noun."""
+    for noun in nouns():
+        yield from entries_of(noun, RegisteredRead).values()

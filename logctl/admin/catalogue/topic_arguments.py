@@ -1,0 +1,18 @@
+"""Arguments with which reads select topics and partitions."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from logctl.admin.changes.arguments import Argument
+
+TopicPatterns = Annotated[
+    tuple[str, ...], Argument("Topic names or shell patterns ('order*'). Default: all topics.", "TOPIC")
+]
+TopicRegex = Annotated[
+    str | None, Argument("Topic names or regular expressions, as in Apache Kafka's tools.", "REGEX,...", "--topic")
+]
+ExcludeInternal = Annotated[bool, Argument("Leave out internal topics, such as __consumer_offsets.")]
+PartitionNumbers = Annotated[
+    tuple[int, ...], Argument("Only the partition with this number.", option="--partition", aliases=("-p",))
+]
