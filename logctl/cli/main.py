@@ -179,7 +179,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except ReaderGone:
         code = Exit.DONE
     except OutputLost as lost:
-        fail(OperationFailed(sentence(lost), "free some space, or write to another place"))
+        fail(OperationFailed(sentence(lost), "free disk space, or redirect the output elsewhere"))
         code = Exit.REFUSED
     except KeyboardInterrupt:
         code = Exit.INTERRUPTED
@@ -208,8 +208,8 @@ def _run(arguments: list[str]) -> int:
         kind = type(error).__name__
         return _failed(
             OperationFailed(
-                f"logctl failed in a way it did not expect: {kind}: {error}",
-                "set LOGCTL_DEBUG=1 and repeat to see where, and please report that",
+                f"unexpected internal error: {kind}: {error}",
+                "repeat the command with LOGCTL_DEBUG=1, and report the traceback as a bug",
             )
         )
 

@@ -25,19 +25,27 @@ if TYPE_CHECKING:
     from logctl.cli.shell.playbook_run import PlaybookAccount
 
 Name = Annotated[
-    str | None, typer.Argument(metavar="PLAYBOOK", help="A name of `logctl playbook list`, or the path of a file.")
+    str | None, typer.Argument(metavar="PLAYBOOK", help="A playbook name from `logctl playbook list`, or a file path.")
 ]
 Parameters = Annotated[
-    list[str] | None, typer.Option("-p", "--parameter", metavar="NAME=VALUE", help="A parameter. May be repeated.")
+    list[str] | None,
+    typer.Option("-p", "--parameter", metavar="NAME=VALUE", help="Set a playbook parameter. May be repeated."),
 ]
 Secrets = Annotated[
     list[str] | None,
-    typer.Option("-p", "--parameter", metavar="NAME=VALUE", help="A secret parameter of the run. May be repeated."),
+    typer.Option(
+        "-p",
+        "--parameter",
+        metavar="NAME=VALUE",
+        help="Supply a secret parameter again; the journal stores no secrets. May be repeated.",
+    ),
 ]
-Approve = Annotated[bool, typer.Option("--approve", help="Say yes to every approval that the playbook waits for.")]
+Approve = Annotated[
+    bool, typer.Option("--approve", help="Approve all of the playbook's approval steps without asking.")
+]
 RunId = Annotated[
     str | None,
-    typer.Argument(metavar="ID", help="As `playbook history` shows it, or its beginning; 'last' for the newest."),
+    typer.Argument(metavar="ID", help="A run id from `logctl playbook history`, a prefix of the id, or 'last'."),
 ]
 _UNNAMED = "no playbook was named"
 _NO_RUN = "no run was named"
@@ -45,7 +53,7 @@ _NO_RUN = "no run was named"
 
 def register(app: typer.Typer) -> None:
     """Add `logctl playbook`."""
-    playbook = typer.Typer(no_args_is_help=True, help="Plan and run operations of several steps, written in files.")
+    playbook = typer.Typer(no_args_is_help=True, help="Plan and run playbooks: multi-step operations in YAML files.")
     for command in (list_, show, lint, plan, run, resume, rollback, rehearse, history):
         playbook.command(command.__name__.strip("_"))(command)
     playbook.command("ls", hidden=True)(list_)
@@ -54,7 +62,7 @@ def register(app: typer.Typer) -> None:
 
 @telling(PLAYBOOKS)
 def list_(session: None) -> View:
-    """List the playbooks that have a name: the ready-made ones, and yours in ~/.config/logctl/playbooks.
+    """List the built-in playbooks, and your own in ~/.config/logctl/playbooks.
 
     \b
     Example:
@@ -91,7 +99,7 @@ SHOWN = Listing(
 
 @telling(SHOWN)
 def show(session: None, name: Name = None) -> View:
-    """Show a playbook: its file, and its parameters.
+    """Show the source and the parameters of a playbook.
 
     \b
     Example:
@@ -103,9 +111,11 @@ def show(session: None, name: Name = None) -> View:
 
 
 def lint(
-    files: Annotated[list[str], typer.Argument(metavar="PLAYBOOK...", help="Paths of files, or names of playbooks.")],
+    files: Annotated[
+        list[str], typer.Argument(metavar="PLAYBOOK...", help="Playbook files or playbook names to check.")
+    ],
 ) -> int:
-    """Check playbooks without a cluster: fields, changes, their arguments, expressions. Exits with 2 for a fault.
+    """Check the fields, arguments and expressions of playbooks without a cluster. Exits with 2 on errors.
 
     \b
     Example:
@@ -128,9 +138,9 @@ def lint(
 
 @reading(PLANNED)
 def plan(session: Session, name: Name = None, parameters: Parameters = None) -> View:
-    """Show what a playbook would do, each step after those before it. Nothing is changed.
+    """Show what each step of a playbook would do, given the steps before it. Nothing is changed.
 
-    Exits with 1 when a step would be refused.
+    Exits with 1 if a step would be refused.
 
     \b
     Example:
@@ -151,9 +161,10 @@ def plan(session: Session, name: Name = None, parameters: Parameters = None) -> 
 
 @following
 def run(call: CommonOptions, name: Name = None, parameters: Parameters = None, approve: Approve = False) -> int:
-    """Carry out a playbook: show its plan, ask, and do one step after the other.
+    """Run a playbook: show its plan, ask for confirmation, and execute the steps in order.
 
-    After Ctrl-C, a crash or a failed step `playbook resume` goes on, and `playbook rollback` takes back what was done.
+    After Ctrl-C, a crash or a failed step, continue with `logctl playbook resume`, or undo the completed steps with
+    `logctl playbook rollback`.
 
     \b
     Example:
@@ -169,9 +180,9 @@ def run(call: CommonOptions, name: Name = None, parameters: Parameters = None, a
 
 @following
 def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False) -> int:
-    """Go on with a playbook that was interrupted or failed, at the step where it stopped.
+    """Continue an interrupted or failed playbook run at the step where it stopped.
 
-    Its file is the one that it was begun with. The cluster is that of the run.
+    The run uses the playbook text and the cluster that it started with.
 
     \b
     Example:
@@ -187,7 +198,8 @@ def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, a
         return Exit.DONE
     if record.is_rollback:
         raise Declined(
-            f"{record.run_id} was being taken back", f"go on with that: `logctl playbook rollback {record.run_id}`"
+            f"{record.run_id} cannot be resumed: its rollback has started",
+            f"finish the rollback with `logctl playbook rollback {record.run_id}`",
         )
     playbook = read_playbook(record.text, record.source)
     values = _recorded_values(playbook, record, secrets)
@@ -197,7 +209,7 @@ def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, a
 
 @following
 def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, approve: Approve = False) -> int:
-    """Take back what a run of a playbook did, the last step first, where there is a way back.
+    """Undo the reversible steps of a playbook run, the last step first.
 
     \b
     Example:
@@ -210,7 +222,7 @@ def rollback(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None,
     from logctl.cli.shell.playbook_run import PlaybookAccount, show_plan
     from logctl.cli.shell.session import connected
 
-    record = _settled(run_id, "taken back")
+    record = _settled(run_id, "rolled back")
     playbook = read_playbook(record.text, record.source)
     values = _recorded_values(playbook, record, secrets)
     with connected(_target(call.target, record), call.timeout) as session:
@@ -234,13 +246,17 @@ def rehearse(
     parameters: Parameters = None,
     fault: Annotated[
         list[str] | None,
-        typer.Option("--fault", metavar="STEP=kill:NODE", help="Kill a node when a step begins, or start it again."),
+        typer.Option(
+            "--fault",
+            metavar="STEP=kill:NODE",
+            help="Kill a rehearsal node when a step begins; STEP=start:NODE starts the node again.",
+        ),
     ] = None,
 ) -> None:
-    """Try a playbook on nodes of this machine that play the cluster: its brokers, racks, topics and settings.
+    """Try a playbook on temporary local nodes that copy the cluster's brokers, racks, topics and settings.
 
-    They hold no records, and the real cluster is only read. Approvals are given. Steps are named as `playbook plan`
-    shows them.
+    No records are copied, and the real cluster is only read. Approval steps are approved automatically. --fault takes
+    the step names that `logctl playbook plan` shows.
 
     \b
     Example:
@@ -258,7 +274,7 @@ def rehearse(
 
 @telling(RUNS)
 def history(session: None) -> View:
-    """List the runs of playbooks from this machine, the newest last.
+    """List the playbook runs started on this machine, the newest last.
 
     \b
     Example:
@@ -300,7 +316,10 @@ def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str
     given = given_pairs(pairs or [])
     secrets = {one.name: one for one in playbook.parameters if one.type == SECRET and record.parameters[one.name]}
     if others := sorted(given.keys() - secrets.keys()):
-        raise UsageError(f"{others[0]} is not a secret of {record.run_id}", "other parameters stay as the run began")
+        raise UsageError(
+            f"{others[0]} is not a secret parameter of {record.run_id}",
+            "pass only secret parameters; the others keep the values that the run started with",
+        )
     values = dict(record.parameters)
     for name, parameter in secrets.items():
         values[name] = given[name] if name in given else asked(parameter)
@@ -319,9 +338,10 @@ def _planned(
 
     context = session.context or ""
     if playbook.contexts and not any(fnmatchcase(context, pattern) for pattern in playbook.contexts):
-        here = f"context {context}" if context else "no context"
+        here = f"the context is {context}" if context else "no context is selected"
         raise UsageError(
-            f"{playbook.name} may run in {', '.join(playbook.contexts)}, and this is {here}", "name one with -C"
+            f"playbook {playbook.name} may run only in contexts {', '.join(playbook.contexts)}, but {here}",
+            "select an allowed context with -C",
         )
     return PlaybookPlanner(session, record, machines(session, playbook)).whole(playbook, dict(values))
 
@@ -341,7 +361,9 @@ def _carry_out(
     planned = _planned(session, playbook, values, record)
     whole = planned.whole()
     if record is not None and record.cluster_id != whole.cluster_id:
-        raise UsageError(f"{record.run_id} was begun on cluster {record.cluster_id}, and this is {whole.cluster_id}")
+        raise UsageError(
+            f"{record.run_id} started on cluster {record.cluster_id}, but this is cluster {whole.cluster_id}"
+        )
     show_plan(planned)
     if planned.refusals:
         first = planned.refusals[0]
@@ -383,11 +405,11 @@ def _settled(run_id: str | None, verb: str) -> PlaybookRecord:
     record = read_runs(Journal()).find(required(run_id, _NO_RUN))
     if record.state == RUNNING:
         raise Declined(
-            f"{record.run_id} cannot be {verb}: process {record.pid} of {record.by} carries it out",
-            "wait for its end, or end that process",
+            f"{record.run_id} cannot be {verb}: process {record.pid} of {record.by} is still running it",
+            "wait for the run to finish, or stop its process",
         )
     if record.state == UNDONE:
-        raise Declined(f"{record.run_id} cannot be {verb}: it was taken back already")
+        raise Declined(f"{record.run_id} cannot be {verb}: the run was already rolled back")
     return record
 
 

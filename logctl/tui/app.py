@@ -321,7 +321,7 @@ class DashboardApp(App[None], inherit_bindings=False):
             if self.cluster.refusal:
                 return self.cluster.refusal
         if action.takes != NOTHING and not chosen:
-            return "nothing is chosen"
+            return "no row is selected"
         return ""
 
     def _completions(self, text: str) -> Sequence[Match]:

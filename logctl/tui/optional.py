@@ -28,7 +28,9 @@ def optional_source(name: str, api: str, interval_s: float, read: str) -> Polled
             return read_rows(session, read)
         except NotOffered:
             since = CAPABILITIES[api].since
-            return ReadItems((), facts={"lacking": f"this cluster has no {name}, as Apache Kafka does since {since}"})
+            return ReadItems(
+                (), facts={"lacking": f"this cluster does not support {name} (added in Apache Kafka {since})"}
+            )
         except OperationFailed as error:
             if error.kafka_name != _WITHOUT_AUTHORIZER:
                 raise

@@ -31,13 +31,15 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "brokers": ViewEntry("brokers", ("b",), "Brokers with state, leaders, replicas and disks."),
     "logdirs": ViewEntry("logdirs", ("ld",), "Log directories of the brokers.", "a broker's id", {"": "brokers"}),
     "reassignments": ViewEntry("reassignments", ("ra",), "Partitions that are being moved, with their progress."),
-    "transactions": ViewEntry("transactions", ("tx",), "Transactions, open and hanging ones too."),
-    "compaction": ViewEntry("compaction", ("co",), "Compacted topics with sizes and cleaning settings."),
-    "groups": ViewEntry("groups", ("g",), "Groups with their lag and its age, and whether they keep up."),
+    "transactions": ViewEntry("transactions", ("tx",), "Transactions, including open and hanging transactions."),
+    "compaction": ViewEntry("compaction", ("co",), "Compacted topics with sizes and compaction settings."),
+    "groups": ViewEntry("groups", ("g",), "Groups with their lag in records and in time."),
     "lag": ViewEntry(
         "lag", ("l",), "The partitions that a group reads, with its lag in each.", "group", {"": "groups"}
     ),
-    "members": ViewEntry("members", (), "The members of a group, with what each reads.", "group", {"": "groups"}),
+    "members": ViewEntry(
+        "members", (), "The members of a group, with their assigned partitions.", "group", {"": "groups"}
+    ),
     "configs": ViewEntry(
         "configs",
         ("cfg",),
@@ -49,9 +51,9 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "quotas": ViewEntry("quotas", ("q",), "Quotas of users, client ids and addresses."),
     "users": ViewEntry("users", ("u",), "Users that log in with a password (SCRAM)."),
     "audit": ViewEntry("audit", ("au",), "Changes made from this machine; they can be undone or resumed."),
-    "playbooks": ViewEntry("playbooks", ("pb",), "Playbooks: operations of several steps, planned and run."),
-    "jobs": ViewEntry("jobs", ("j",), "Changes that run or ran in this dashboard."),
-    "contexts": ViewEntry("contexts", ("ctx",), "Known clusters; enter shows another one."),
+    "playbooks": ViewEntry("playbooks", ("pb",), "Playbooks: plan and run multi-step operations."),
+    "jobs": ViewEntry("jobs", ("j",), "Running and finished changes of this dashboard."),
+    "contexts": ViewEntry("contexts", ("ctx",), "Saved contexts; press enter to switch clusters."),
     "messages": ViewEntry(
         "messages", ("m",), "Records of a topic: read, follow, search, export.", "TOPIC[:PARTITION]", {"": "topics"}
     ),

@@ -71,4 +71,4 @@ def test_a_home_that_cannot_be_written_is_named(bootstrap: str, arguments: Any) 
     assert done.code in (1, 2, 5)
     assert "/proc/nobody" in done.err
     assert "no such file or directory" in done.err.lower()
-    assert "did not expect" not in done.err
+    assert "unexpected internal error" not in done.err

@@ -82,8 +82,8 @@ def test_an_unexpected_failure_is_one_line_with_a_hint(
     said = capsys.readouterr()
     assert said.out == "some output\n"
     assert said.err == (
-        "error: logctl failed in a way it did not expect: ZeroDivisionError: by zero\n"
-        "hint: set LOGCTL_DEBUG=1 and repeat to see where, and please report that\n"
+        "error: unexpected internal error: ZeroDivisionError: by zero\n"
+        "hint: repeat the command with LOGCTL_DEBUG=1, and report the traceback as a bug\n"
     )
     monkeypatch.setenv("LOGCTL_DEBUG", "1")
     with pytest.raises(ZeroDivisionError):

@@ -67,7 +67,7 @@ def test_it_ends_by_itself_and_replaces_nothing(node, tmp_path: Path):
     process = observe("--record", str(path), "-b", node.address)
     _, said = process.communicate(timeout=60)
     assert (process.returncode, path.read_bytes()) == (2, before)
-    assert "is there already" in said
+    assert "already exists" in said
 
 
 def test_without_a_cluster_it_fails_with_the_reason(tmp_path: Path):

@@ -51,7 +51,7 @@ def test_a_run_goes_through_all_steps_and_is_taken_back(shell: PlaybookShell, na
     assert shell.last["state"] == "done"
     shell("playbook", "rollback", "last", "-y")
     assert (shell.topic(name), shell.last["state"]) == (None, "undone")
-    assert "it was taken back already" in shell("playbook", "resume", "last", code=5).err
+    assert "the run was already rolled back" in shell("playbook", "resume", "last", code=5).err
 
 
 def test_a_run_that_is_killed_anywhere_is_finished_by_resume(shell: PlaybookShell, name: str) -> None:
@@ -140,7 +140,7 @@ def test_a_run_that_is_killed_while_it_takes_itself_back_is_not_resumed(shell: P
     env = {**shell.env, "LOGCTL_BOOTSTRAP_SERVER": shell.address}
     killed = shell.commands.run("playbook", "run", path, "-y", env=env, kill=Kill(11, "after"))
     assert killed.code < 0
-    assert "was being taken back" in shell("playbook", "resume", "last", "-y", code=5).err
+    assert "its rollback has started" in shell("playbook", "resume", "last", "-y", code=5).err
     shell("playbook", "rollback", "last", "-y")
     assert (shell.topic(name), shell.last["state"]) == (None, "undone")
 
@@ -156,7 +156,8 @@ def test_a_run_asks_as_the_guard_demands(shell: PlaybookShell, name: str) -> Non
 
 def test_a_playbook_runs_only_in_its_contexts(shell: PlaybookShell) -> None:
     path = shell.write("  - tell: hello\n", "contexts: [staging-*]\n")
-    assert "may run in staging-*, and this is no context" in shell("playbook", "run", path, code=2).err
+    refused = shell("playbook", "run", path, code=2)
+    assert "may run only in contexts staging-*, but no context is selected" in refused.err
 
 
 def test_what_a_skipped_change_registers_can_be_read(shell: PlaybookShell) -> None:

@@ -77,7 +77,7 @@ def test_the_offsets_of_a_group_are_reset(apache):
     with dashboard(apache.address, "groups") as dash:
         dash.wait_for("statistics")
         dash.press("R", "tab")
-        dash.wait_for("To the end")
+        dash.wait_for("Reset to the latest")
         dash.type("yes")
         dash.press("enter")
         assert "+2" in dash.wait_for("go ahead")
@@ -141,7 +141,7 @@ def test_a_password_is_asked_for_and_never_shown(apache):
     with dashboard(apache.address, "users") as dash:
         dash.wait_for("there are no users")
         dash.press("n")
-        dash.wait_for("The name to log in with.")
+        dash.wait_for("The user name.")
         dash.type("alice")
         dash.press("enter")
         dash.wait_for("password of user alice")

@@ -95,7 +95,7 @@ def test_a_guarded_context_asks_for_the_name(node):
         dash.wait_for("type precious to go ahead")
         dash.type("other")
         dash.press("enter")
-        dash.wait_for("that is not the name")
+        dash.wait_for("the typed name does not match")
         dash.press(*["backspace"] * len("other"))
         dash.type("precious")
         dash.press("enter")
@@ -105,7 +105,7 @@ def test_a_guarded_context_asks_for_the_name(node):
         dash.press("enter")
         dash.wait_for("delete topic precious")
         dash.press("u")
-        dash.wait_for("cannot be undone: nothing that it did has a way back")
+        dash.wait_for("cannot be undone: none of its steps is reversible")
 
 
 def test_a_long_form_shows_its_problem_on_a_small_terminal(node):

@@ -48,7 +48,7 @@ def test_the_worst_comes_first_in_each_part(store):
     rows = [(one["part"], one["state"], one["subject"], one["what"]) for one in Overview(store).items()]
     assert rows == [
         ("health", "critical", "topic orders", "partition 1 has no leader"),
-        ("group", "stopped", "gone", "lag 20, no member reads it"),
+        ("group", "stopped", "gone", "lag 20, no active consumer"),
         ("group", "warning", "late", "lag 500"),
         ("moving", "running", "orders:3", "to broker 4, 1,200 records left"),
         ("change", "done", "01-31 12:00", "create topic orders"),

@@ -91,7 +91,7 @@ def test_a_file_that_was_cut_off_is_read_to_its_last_line(tmp_path):
     path.write_bytes(path.read_bytes()[:-900])
     found = load(path)
     assert 0 < len(found.readings["topics"]) < 40
-    assert found.damage.startswith("the file was cut off, or is still being written: nothing is known after 1970-01-01")
+    assert found.damage.startswith("the file was cut off, or is still being written: no data after 1970-01-01")
 
 
 def test_a_damaged_file_is_read_to_the_damage(tmp_path):
@@ -114,8 +114,8 @@ NEWER = json.dumps({"format": "logctl recording", "version": 99, "cluster": "x"}
         (gzip.compress(b"a text\n"), "is not a recording"),
         (gzip.compress(b"[1]\n"), "is not a recording"),
         (gzip.compress(NEWER), "has version 99 of the format"),
-        (gzip.compress(header("here")), "holds no reading"),
-        (gzip.compress(header("here") + b"{}\n"), "holds no reading"),
+        (gzip.compress(header("here")), "contains no data"),
+        (gzip.compress(header("here") + b"{}\n"), "contains no data"),
     ],
     ids=["empty", "text", "compressed text", "a list", "newer", "no more than its header", "no reading"],
 )
@@ -138,7 +138,7 @@ def test_the_file_is_its_owners_and_replaces_nothing(tmp_path):
     recorder.close()
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
     assert b"hunter2" not in gzip.decompress(path.read_bytes())
-    with pytest.raises(UsageError, match="is there already"):
+    with pytest.raises(UsageError, match="already exists"):
         ReadingRecorder(path, "here")
 
 

@@ -19,28 +19,31 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 Names = tuple[str, ...]
-Allowed = Annotated[Names, Argument("The principal that is allowed.", "User:NAME", also=("--allow-principal",))]
-Denied = Annotated[Names, Argument("The principal that is denied.", "User:NAME")]
+Allowed = Annotated[Names, Argument("Principal that the ACLs allow.", "User:NAME", also=("--allow-principal",))]
+Denied = Annotated[Names, Argument("Principal that the ACLs deny.", "User:NAME")]
 AllowedHosts = Annotated[
-    Names, Argument("Allow from this IP address or range; anywhere by default.", "ADDRESS", also=("--allow-host",))
+    Names,
+    Argument("Client IP address or range that the ACLs allow. Default: any host.", "ADDRESS", also=("--allow-host",)),
 ]
-DeniedHosts = Annotated[Names, Argument("Deny from this IP address or range; anywhere by default.", "ADDRESS")]
-Operations = Annotated[Names, Argument("read, write, describe, ... or all.", "OPERATION")]
-Topics = Annotated[Names, Argument("On this topic; '*' for every one.", "TOPIC")]
-Groups = Annotated[Names, Argument("On this group.", "GROUP")]
-OnCluster = Annotated[bool, Argument("On the cluster itself.")]
-TransactionalIds = Annotated[Names, Argument("On this transactional id.", "ID")]
-Tokens = Annotated[Names, Argument("On this delegation token.", "TOKEN")]
-Users = Annotated[Names, Argument("On the tokens of this user.", "USER")]
+DeniedHosts = Annotated[Names, Argument("Client IP address or range that the ACLs deny. Default: any host.", "ADDRESS")]
+Operations = Annotated[
+    Names, Argument("Operation that the ACLs cover: read, write, describe, ... or all.", "OPERATION")
+]
+Topics = Annotated[Names, Argument("Topic that the ACLs apply to; '*' is the wildcard.", "TOPIC")]
+Groups = Annotated[Names, Argument("Group that the ACLs apply to.", "GROUP")]
+OnCluster = Annotated[bool, Argument("Select the cluster as the resource of the ACLs.")]
+TransactionalIds = Annotated[Names, Argument("Transactional id that the ACLs apply to.", "ID")]
+Tokens = Annotated[Names, Argument("Delegation token that the ACLs apply to.", "TOKEN")]
+Users = Annotated[Names, Argument("User whose delegation tokens the ACLs apply to.", "USER")]
 Pattern = Annotated[
     str | None,
     Argument(
-        "The name is whole (literal, the default), or a beginning.",
+        "Match resource names exactly (literal, the default) or by prefix.",
         "literal|prefixed",
         also=("--resource-pattern-type",),
     ),
 ]
-Remove = Annotated[bool, Argument("Revoke what the preset grants.")]
+Remove = Annotated[bool, Argument("Revoke the preset's ACLs instead of granting them.")]
 PATTERN_FILTER: Final = Argument(
     "Resource pattern type of the ACLs; 'match' selects every ACL that affects the resource name.",
     "any|literal|prefixed|match",
@@ -129,7 +132,7 @@ def grant(
     user_principal: Users = (),
     pattern: Pattern = None,
 ) -> Operation:
-    """Add ACLs: allow (or deny) principals operations on resources.
+    """Add ACLs that allow or deny principals operations on resources.
 
     Replaces kafka-acls --add.
     """
@@ -140,19 +143,21 @@ def grant(
     principals = principals_of(principal, deny_principal, host, deny_host)
     resources = resources_of(topic, group, cluster, transactional_id, delegation_token, user_principal)
     if not resources:
-        raise UsageError("no resource was named", "--topic TOPIC, --group GROUP, --cluster, ...")
+        raise UsageError("no resource was named", "name a resource, for example with --topic, --group or --cluster")
     spelt = pattern_meant(resources, pattern)
     if not operation:
-        raise UsageError("no operation was named", "--operation read, write, describe, ...; or all")
+        raise UsageError("no operation was named", "add --operation with read, write, describe, ... or all")
     return Grant(tuple(rules_for(principals, resources, operations_of(operation), spelt)))
 
 
 @change(risk=Risk.DISRUPTIVE, example={"principal": ["User:alice"], "topic": ["orders"]})
 def revoke(
     *,
-    principal: Allowed = (),
+    principal: Annotated[
+        Names, Argument("Principal that the ACLs apply to.", "User:NAME", also=("--allow-principal",))
+    ] = (),
     deny_principal: Denied = (),
-    host: AllowedHosts = (),
+    host: Annotated[Names, Argument("Client address that the ACLs apply to.", "ADDRESS", also=("--allow-host",))] = (),
     deny_host: DeniedHosts = (),
     operation: Operations = (),
     topic: Topics = (),
@@ -161,26 +166,22 @@ def revoke(
     transactional_id: TransactionalIds = (),
     delegation_token: Tokens = (),
     user_principal: Users = (),
-    pattern: Annotated[
-        str,
-        Argument(
-            "Which patterns: any of exactly this name, or with match all that affect the name.",
-            "any|literal|prefixed|match",
-            also=("--resource-pattern-type",),
-        ),
-    ] = "literal",
-    permission: Annotated[str | None, Argument("Only those that allow, or deny.", "allow|deny")] = None,
+    pattern: Annotated[str, PATTERN_FILTER._replace(aliases=(), also=PATTERN_FILTER.aliases)] = "literal",
+    permission: Annotated[str | None, Argument("Only ACLs with this permission type.", "allow|deny")] = None,
 ) -> Operation:
-    """Remove the ACLs that match every option given; --dry-run shows which. Only those that were shown are removed.
+    """Remove the ACLs that match every option given.
 
-    Replaces kafka-acls --remove.
+    --principal and --host select allow ACLs, unless --permission says otherwise. Only the ACLs shown in the preview are
+    removed. Replaces kafka-acls --remove.
     """
     from logctl.admin.access.acl_arguments import filter_of, resources_of
     from logctl.admin.access.acls import Revoke
 
     allowing, denying = bool(principal or host), bool(deny_principal or deny_host)
     if allowing and denying:
-        raise UsageError("remove allowing and denying ACLs one after the other", "two commands")
+        raise UsageError(
+            "allow and deny ACLs cannot be revoked in one command", "run one command for each permission type"
+        )
     kind = permission or ("deny" if denying else "allow" if allowing else None)
     resources = resources_of(topic, group, cluster, transactional_id, delegation_token, user_principal)
     principals = [*principal, *deny_principal]
@@ -199,11 +200,11 @@ def preset_producer(
     deny_host: DeniedHosts = (),
     topic: Topics = (),
     transactional_id: TransactionalIds = (),
-    idempotent: Annotated[bool, Argument("Also idempotent writing, which brokers before 3.0 ask for.")] = False,
+    idempotent: Annotated[bool, Argument("Also grant IdempotentWrite, which brokers before 3.0 require.")] = False,
     pattern: Pattern = None,
     remove: Remove = False,
 ) -> Operation:
-    """Grant what a producer needs: write, describe and create on topics, write and describe on transactional ids.
+    """Grant a producer's ACLs: write, describe and create on topics, write and describe on transactional ids.
 
     Replaces kafka-acls --producer.
     """
@@ -212,7 +213,7 @@ def preset_producer(
 
     principals = principals_of(principal, deny_principal, host, deny_host)
     if not topic:
-        raise UsageError("no topic was named", "--topic TOPIC")
+        raise UsageError("no topic was named", "add --topic TOPIC")
     spelt = pattern_meant([] if remove else resources_of(topic, transactional_id=transactional_id), pattern)
     return preset_of(producer_rules(principals, topic, transactional_id, idempotent, spelt), remove)
 
@@ -233,7 +234,7 @@ def preset_consumer(
     pattern: Pattern = None,
     remove: Remove = False,
 ) -> Operation:
-    """Grant what a member of a consumer group needs: read and describe on topics, read on the group.
+    """Grant a consumer's ACLs: read and describe on topics, and read on the group.
 
     Replaces kafka-acls --consumer.
     """
@@ -243,16 +244,16 @@ def preset_consumer(
     principals = principals_of(principal, deny_principal, host, deny_host)
     for what, names in (("topic", topic), ("group", group)):
         if not names:
-            raise UsageError(f"no {what} was named", f"--{what} {what.upper()}")
+            raise UsageError(f"no {what} was named", f"add --{what} {what.upper()}")
     spelt = pattern_meant([] if remove else resources_of(topic, group), pattern)
     return preset_of(consumer_rules(principals, topic, group, spelt), remove)
 
 
 @change(risk=Risk.DISRUPTIVE, example={"file": "acls.yaml"})
 def import_(
-    file: Annotated[str, Argument("YAML or JSON with a list `acls`; '-' reads stdin.", "FILE")],
+    file: Annotated[str, Argument("A YAML or JSON file with an `acls` list; '-' reads stdin.", "FILE")],
 ) -> Unresolved:
-    """Add the ACLs of a file, as `acl export` or `acl list -o yaml` writes it. Nothing is removed."""
+    """Add the ACLs from a file written by `logctl acl export` or `logctl acl list -o yaml`. No ACL is removed."""
     from logctl.admin.state.imports import ImportAclFile
 
     return ImportAclFile(file)

@@ -35,14 +35,24 @@ if TYPE_CHECKING:
 
 Levels = Annotated[
     Mapping[str, str] | None,
-    Argument("Levels; of metadata.version also 4.2-IV1 or 4.2.", "FEATURE=LEVEL", also=("--feature",), also_adds=True),
+    Argument(
+        "Features with their new levels; metadata.version also takes 4.2-IV1 or 4.2.",
+        "FEATURE=LEVEL",
+        also=("--feature",),
+        also_adds=True,
+    ),
 ]
 Release = Annotated[
-    str | None, Argument("The levels that a new cluster of that release runs.", "4.2", also=("--release-version",))
+    str | None,
+    Argument("Use the default feature levels of this Apache Kafka release.", "4.2", also=("--release-version",)),
 ]
 DirectoryId = Annotated[
     str | None,
-    Argument("Of its log directory, where there are two.", "ID", also=("--controller-directory-id",)),
+    Argument(
+        "The controller's directory id; needed if the quorum lists its node id twice.",
+        "ID",
+        also=("--controller-directory-id",),
+    ),
 ]
 
 
@@ -140,7 +150,7 @@ def health(
     from logctl.errors import UsageError
 
     if not 0 < full <= 100:
-        raise UsageError(f"--full {full}: it is a percentage")
+        raise UsageError(f"--full {full}: expected a percentage from 1 to 100")
     monitor = HealthMonitor(checks, HealthThresholds(full_share=full / 100))
 
     def look(now: Session) -> View:
@@ -235,7 +245,9 @@ def api_versions(
     metadata = session.cluster.refresh(session.deadline)
     for broker in brokers:
         if broker not in metadata.brokers:
-            raise OperationFailed(f"broker {broker} is not in the cluster", f"there are {ids_text(metadata.brokers)}")
+            raise OperationFailed(
+                f"broker {broker} is not in the cluster", f"the cluster's brokers are {ids_text(metadata.brokers)}"
+            )
     gathered = ask_each(session.cluster, session.deadline)
     wanted = brokers or list(metadata.brokers)
     versions = {node: known for node, known in served(gathered.answers).items() if node in wanted}
@@ -268,7 +280,7 @@ def capabilities(
 
 @change(risk=Risk.DISRUPTIVE, example={"release": "4.3"})
 def feature_upgrade(levels: Levels = None, *, release: Release = None) -> Operation:
-    """Raise feature levels, once every broker can run them.
+    """Upgrade features to levels that every broker supports.
 
     Replaces kafka-features upgrade.
     """
@@ -282,9 +294,9 @@ def feature_downgrade(
     levels: Levels = None,
     *,
     release: Release = None,
-    unsafe: Annotated[bool, Argument("Even if what the lower level cannot keep is lost by it.")] = False,
+    unsafe: Annotated[bool, Argument("Downgrade the features even if metadata is lost.")] = False,
 ) -> Operation:
-    """Lower feature levels.
+    """Downgrade feature levels.
 
     Replaces kafka-features downgrade.
     """
@@ -297,12 +309,12 @@ def feature_downgrade(
 @change(risk=Risk.DESTRUCTIVE, example={"features": ["group.version"]})
 def feature_disable(
     features: Annotated[
-        tuple[str, ...], Argument("What to switch off.", "FEATURE", also=("--feature",), also_adds=True)
+        tuple[str, ...], Argument("Names of the features to disable.", "FEATURE", also=("--feature",), also_adds=True)
     ] = (),
     *,
-    unsafe: Annotated[bool, Argument("Even if something is lost by it.")] = False,
+    unsafe: Annotated[bool, Argument("Disable the features even if metadata is lost.")] = False,
 ) -> Operation:
-    """Switch features off.
+    """Disable features by setting their level to 0.
 
     Replaces kafka-features disable.
     """
@@ -313,13 +325,15 @@ def feature_disable(
 
 @change(example={"node": 4, "listener": ["CONTROLLER://10.0.0.4:9093"]})
 def quorum_add(
-    node: Annotated[int | None, Argument("Id of a node that follows the quorum.", "NODE")] = None,
+    node: Annotated[int | None, Argument("Id of the observer that becomes a voter.", "NODE")] = None,
     *,
-    listener: Annotated[tuple[str, ...], Argument("Where other voters reach it.", "NAME://HOST:PORT")] = (),
-    config: Annotated[str | None, Argument("Its server.properties, with its id and address.", "FILE")] = None,
+    listener: Annotated[tuple[str, ...], Argument("A controller listener of the new voter.", "NAME://HOST:PORT")] = (),
+    config: Annotated[
+        str | None, Argument("Read the new voter's id and listeners from this server.properties.", "FILE")
+    ] = None,
     directory_id: DirectoryId = None,
 ) -> Operation:
-    """Give a node a vote in the quorum of the metadata log, which it follows already.
+    """Make an observer of the metadata quorum a voter.
 
     Replaces kafka-metadata-quorum add-controller.
     """
@@ -330,14 +344,13 @@ def quorum_add(
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4})
 def quorum_remove(
-    node: Annotated[int, Argument("Id of a voter.", "NODE", also=("--controller-id",))],
+    node: Annotated[int, Argument("Id of the voter to remove.", "NODE", also=("--controller-id",))],
     *,
     directory_id: DirectoryId = None,
 ) -> Operation:
-    """Take a node's vote in the quorum of the metadata log away.
+    """Remove a voter from the metadata quorum.
 
-    Refused where the voters that are left would have no majority alive. Replaces kafka-metadata-quorum
-    remove-controller.
+    Refused unless a majority of the remaining voters is running. Replaces kafka-metadata-quorum remove-controller.
     """
     from logctl.admin.nodes.voters import RemoveVoter
 

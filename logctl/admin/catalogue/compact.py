@@ -58,14 +58,14 @@ def _status(session: Session, topics: Sequence[str], replicas: bool) -> View:
 def trigger(
     topics: Topics,
     *,
-    partition: Annotated[tuple[str, ...], Argument("This partition only.", "NUMBER")] = (),
-    wait: Annotated[bool, Argument("Wait until the partitions are clean.")] = False,
+    partition: Annotated[tuple[str, ...], Argument("Compact only this partition.", "NUMBER")] = (),
+    wait: Annotated[bool, Argument("Wait until compaction has finished.")] = False,
 ) -> Unresolved:
     """Compact topics now, whatever their dirty ratio.
 
-    Nodes of logctl have a request for that. On other clusters min.cleanable.dirty.ratio and segment.ms of the topics
-    are changed while the command waits for the log cleaner, and then restored. There the active segment is cleaned only
-    if records arrive meanwhile. --timeout is the longest time without progress.
+    logctl nodes start compaction on request. On other clusters, the command changes the topics'
+    min.cleanable.dirty.ratio and segment.ms, waits for the log cleaner, and restores both settings; the active segment
+    is compacted only if new records arrive meanwhile. --timeout is the longest time without progress.
     """
     from logctl.admin.topics.compaction import CompactNow
 
@@ -78,9 +78,10 @@ def trigger(
 
 @change(example={"topics": ["prices"]})
 def restore(topics: Topics = ()) -> Unresolved:
-    """Put back the settings of topics after `compact trigger` was killed on a cluster that is not logctl's.
+    """Restore the topic settings that an interrupted `logctl compact trigger` left changed.
 
-    What they were is in the journal of this machine. Settings that were changed meanwhile stay as they are.
+    Only needed on clusters that do not run logctl nodes. The original values come from this machine's journal. Settings
+    that have been changed again since then are kept.
     """
     from logctl.admin.topics.cleaner_settings import RestoreCleaning
 

@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.client.configs import Config, Entity
 
-Names = Annotated[tuple[str, ...], Argument("Names of settings.", "SETTING")]
+Names = Annotated[tuple[str, ...], Argument("Names of the settings to reset.", "SETTING")]
 Entries = Annotated[
     Mapping[str, str],
-    Argument("A setting and entries of its list.", "SETTING=VALUE", missing="no setting was named"),
+    Argument("A list setting with comma-separated entries.", "SETTING=VALUE", missing="no setting was named"),
 ]
 
 _APACHE_TYPES: Final = {
@@ -157,7 +157,7 @@ def _unknown(entity: Entity, name: str, known: Mapping[str, Config]) -> LogctlEr
     from logctl.client.names import near_names
 
     near = near_names(name, known)
-    hint = f"did you mean {' or '.join(near)}?" if near else f"see `logctl config list --all` for what {entity} has"
+    hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl config list --all` to list the settings"
     return OperationFailed(f"{entity} {entity.has} no setting {name}", hint)
 
 
@@ -182,9 +182,9 @@ def diff(
     elsewhere = to_context is not None or to_bootstrap is not None
     if named.every is not None or len(entities) > 2 or (len(entities) < 2 and not elsewhere):
         raise UsageError(
-            "two things are compared, and "
+            "config diff compares two topics, brokers or groups, but "
             + (f"{len(entities)} were named" if len(entities) != 1 else "only one was named"),
-            "name two, or one with --to-context or --to-bootstrap",
+            "name two of the same type, or one with --to-context or --to-bootstrap",
         )
     left, right = entities[0], entities[-1]
     asked = describe_each(session.cluster, [left] if elsewhere else [left, right], session.deadline)
@@ -212,7 +212,7 @@ def _elsewhere(session: Session, entity: Entity, to_context: str | None, to_boot
     from logctl.client.configs import describe_settings
 
     if to_context is not None and to_bootstrap is not None:
-        raise UsageError("the other cluster is named by --to-context or --to-bootstrap, not both")
+        raise UsageError("--to-context and --to-bootstrap cannot be combined")
     target = ClusterTarget(context=to_context) if to_context else session.target._replace(bootstrap=to_bootstrap)
     with session.elsewhere(target) as other:
         return describe_settings(other.cluster, entity, other.deadline)
@@ -223,17 +223,17 @@ def _elsewhere(session: Session, entity: Entity, to_context: str | None, to_boot
 
 def _named(
     *,
-    topic: Annotated[tuple[str, ...], Argument("Of this topic.", "NAME")] = (),
+    topic: Annotated[tuple[str, ...], Argument("Select this topic's settings.", "NAME")] = (),
     topics_matching: Annotated[
-        tuple[str, ...], Argument("Of every topic that matches this shell pattern.", "PATTERN")
+        tuple[str, ...], Argument("Select all topics that match this shell pattern.", "PATTERN")
     ] = (),
-    broker: Annotated[tuple[str, ...], Argument("Of this broker.", "ID")] = (),
+    broker: Annotated[tuple[str, ...], Argument("Select this broker's settings.", "ID")] = (),
     broker_defaults: Annotated[
-        bool, Argument("Made for all brokers; what a broker has of its own comes first.")
+        bool, Argument("Select the cluster-wide broker defaults, which per-broker settings override.")
     ] = False,
-    group: Annotated[tuple[str, ...], Argument("Of this group.", "NAME")] = (),
-    client_metrics: Annotated[tuple[str, ...], Argument("Of this subscription to client metrics.", "NAME")] = (),
-    broker_logger: Annotated[tuple[str, ...], Argument("Levels of the loggers of this broker.", "ID")] = (),
+    group: Annotated[tuple[str, ...], Argument("Select this group's settings.", "NAME")] = (),
+    client_metrics: Annotated[tuple[str, ...], Argument("Select this client metrics subscription.", "NAME")] = (),
+    broker_logger: Annotated[tuple[str, ...], Argument("Select this broker's logger levels.", "ID")] = (),
 ) -> Named:
     from logctl.admin.configs.named import named_by
 
@@ -265,18 +265,22 @@ def _of_entities(build: Callable[..., Unresolved]) -> Callable[..., Unresolved]:
 @_of_entities
 def set_(
     named: Named,
-    settings: Annotated[Mapping[str, str] | None, Argument("What to set.", "SETTING=VALUE")] = None,
+    settings: Annotated[
+        Mapping[str, str] | None, Argument("The settings with their new values.", "SETTING=VALUE")
+    ] = None,
     *,
-    delete_config: Annotated[tuple[str, ...], Argument("A setting to put back to what is inherited.", "SETTING")] = (),
+    delete_config: Annotated[
+        tuple[str, ...], Argument("Reset this setting to its default or inherited value.", "SETTING")
+    ] = (),
     add_config_file: Annotated[
-        str | None, Argument("Settings in a .properties file; secrets belong there.", "FILE")
+        str | None, Argument("Read settings, such as passwords, from this .properties file.", "FILE")
     ] = None,
 ) -> Unresolved:
-    """Set settings, on each of those named alike, and wait until the cluster shows them.
+    """Change settings of topics, brokers or groups, and wait until the cluster reports the new values.
 
-    A time or a size may have a unit: 7d, 10GiB. What deletes records, as a shorter retention does, is asked about.
-    A secret is not given on the command line, where others can read it: write env:NAME, file:PATH or prompt: for its
-    value, or use --add-config-file. Replaces kafka-configs --alter --add-config.
+    Durations and sizes may have units: 7d, 10GiB. A change that deletes records, such as a shorter retention, needs
+    confirmation. Other users can read a command line, so give a secret as env:NAME, file:PATH or prompt:, or use
+    --add-config-file. Replaces kafka-configs --alter --add-config.
     """
     from logctl.admin.configs.input import plain_settings
     from logctl.admin.configs.named import ChangeNamed
@@ -287,7 +291,7 @@ def set_(
 @change(risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": ["retention.ms"]})
 @_of_entities
 def unset(named: Named, settings: Names) -> Unresolved:
-    """Put settings back to what is inherited.
+    """Reset settings to their default or inherited values.
 
     Replaces kafka-configs --alter --delete-config.
     """
@@ -299,7 +303,7 @@ def unset(named: Named, settings: Names) -> Unresolved:
 @change(risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": {"cleanup.policy": "compact"}})
 @_of_entities
 def append(named: Named, settings: Entries) -> Unresolved:
-    """Add entries to settings that are lists, those that are not in them yet."""
+    """Add entries to list settings, such as cleanup.policy. Entries already present are skipped."""
     from logctl.admin.configs.changes import Append
     from logctl.admin.configs.input import entries
     from logctl.admin.configs.named import ChangeNamed
@@ -310,7 +314,7 @@ def append(named: Named, settings: Entries) -> Unresolved:
 @change(risk=Risk.DESTRUCTIVE, example={"topic": ["orders"], "settings": {"cleanup.policy": "compact"}})
 @_of_entities
 def subtract(named: Named, settings: Entries) -> Unresolved:
-    """Take entries out of settings that are lists."""
+    """Remove entries from list settings, such as cleanup.policy."""
     from logctl.admin.configs.changes import Subtract
     from logctl.admin.configs.input import entries
     from logctl.admin.configs.named import ChangeNamed

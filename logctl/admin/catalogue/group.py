@@ -26,14 +26,21 @@ if TYPE_CHECKING:
 
 Group = Annotated[str, Argument("The group's name.", "GROUP")]
 Groups = Annotated[
-    tuple[str, ...], Argument("Names of groups, taken literally.", "GROUP", also=("--group",), also_adds=True)
+    tuple[str, ...], Argument("Exact group names, not patterns.", "GROUP", also=("--group",), also_adds=True)
 ]
-Matching = Annotated[tuple[str, ...], Argument("Every group that matches this shell pattern.", "PATTERN")]
-AllGroups = Annotated[bool, Argument("Every group of the cluster without members.")]
+Matching = Annotated[tuple[str, ...], Argument("Select all groups that match this shell pattern.", "PATTERN")]
+AllGroups = Annotated[bool, Argument("Select all groups that have no members.")]
 Topics = Annotated[
-    tuple[str, ...], Argument("A topic, or some of its partitions.", "TOPIC[:0,1]", also=("--input-topic",))
+    tuple[str, ...],
+    Argument(
+        "Select the group's offsets in this topic, or in some of its partitions.",
+        "TOPIC[:0,1]",
+        also=("--input-topic",),
+    ),
 ]
-AllTopics = Annotated[bool, Argument("Every topic that the group has a position in.", also=("--all-input-topics",))]
+AllTopics = Annotated[
+    bool, Argument("Select all topics in which the group has committed offsets.", also=("--all-input-topics",))
+]
 Patterns = Annotated[
     tuple[str, ...], Argument("Group names or shell patterns ('order*'). Default: all groups.", "GROUP")
 ]
@@ -267,7 +274,7 @@ def peek_(
     if not names:
         raise UsageError("no group was named", "run `logctl group list` to list the groups")
     if len(names) > 1:
-        raise UsageError(f"one group at a time can be peeked at, not {len(names)}")
+        raise UsageError(f"group peek takes one group, but {len(names)} were named")
     scope = parse_scope(topic)
     found = peek(session.cluster, names[0], session.deadline, scope=scope, before=before, after=after)
     return PEEKED.view([peeked_item(peeked) for peeked in found.groups], found.failures, cluster_id=found.cluster_id)
@@ -284,25 +291,29 @@ def reset(
     all_groups: AllGroups = False,
     topic: Topics = (),
     all_topics: AllTopics = False,
-    to_earliest: Annotated[bool, Argument("To the first record there is.")] = False,
-    to_latest: Annotated[bool, Argument("To the end.")] = False,
-    to_current: Annotated[bool, Argument("To where it is; to the end where it is nowhere.")] = False,
-    to_offset: Annotated[int | None, Argument("To this offset.", "N")] = None,
-    shift_by: Annotated[int | None, Argument("So many records forward, or back with -N.", "N")] = None,
+    to_earliest: Annotated[bool, Argument("Reset to the earliest offset of each partition.")] = False,
+    to_latest: Annotated[bool, Argument("Reset to the latest offset of each partition.")] = False,
+    to_current: Annotated[
+        bool, Argument("Keep each committed offset; use the latest offset where none is committed.")
+    ] = False,
+    to_offset: Annotated[int | None, Argument("Reset each partition to this offset.", "N")] = None,
+    shift_by: Annotated[int | None, Argument("Shift the committed offsets by N; a negative N moves back.", "N")] = None,
     to_datetime: Annotated[
-        str | None, Argument("To the first record from 2026-01-31T12:00:00 on (UTC).", "TIME")
+        str | None, Argument("Reset to the first record at or after this time: 2026-01-31T12:00:00 (UTC).", "TIME")
     ] = None,
     by_duration: Annotated[
-        str | None, Argument("To the first record of so long ago: PT1H, P1D; or 1h.", "PT1H")
+        str | None, Argument("Reset to the offsets of this long ago: PT1H, P1D or 1h.", "PT1H")
     ] = None,
-    from_file: Annotated[str | None, Argument("To the offsets in a CSV file; '-' reads stdin.", "FILE")] = None,
-    wait: Annotated[bool, Argument("Wait, 5 minutes at most, until the last member has left or timed out.")] = False,
+    from_file: Annotated[
+        str | None, Argument("Reset to the offsets in this CSV file; '-' reads stdin.", "FILE")
+    ] = None,
+    wait: Annotated[bool, Argument("Wait up to 5 minutes for the group to become empty.")] = False,
 ) -> Unresolved:
-    """Move groups to other offsets: the beginning, the end, a time, a number, a shift, or those of a file.
+    """Reset the committed offsets of groups: to earliest, latest, a time or an offset, or from a file.
 
-    The groups must be empty. An offset outside of its partition is brought back into it, with a warning; a time after
-    the last record means the end. A group that does not exist is made. --dry-run shows each partition with the offset
-    before and after. Replaces kafka-consumer-groups --reset-offsets and kafka-share-groups --reset-offsets.
+    The groups must be empty; a group that does not exist is created. An out-of-range offset is replaced by the nearest
+    valid offset, with a warning. A time after the last record means the latest offset. --dry-run shows the old and new
+    offset of each partition. Replaces --reset-offsets of kafka-consumer-groups and kafka-share-groups.
     """
     from logctl.admin.groups.chosen import ChosenGroups
     from logctl.admin.groups.reset import ResetTarget, ResetTo
@@ -326,21 +337,23 @@ def reset(
 @change(risk=Risk.DISRUPTIVE, example={"source": "billing", "target": "billing-canary"})
 def clone_offsets(
     source: Annotated[
-        str, Argument("The group to copy from.", "FROM", missing="two groups must be named: FROM and TO")
+        str, Argument("The group to copy offsets from.", "FROM", missing="two groups must be named: FROM and TO")
     ],
     target: Annotated[
         str,
-        Argument("The group to copy to; made if need be.", "TO", missing="two groups must be named: FROM and TO"),
+        Argument(
+            "The group to copy offsets to; created if missing.", "TO", missing="two groups must be named: FROM and TO"
+        ),
     ],
     *,
-    topic: Annotated[tuple[str, ...], Argument("In this topic only.", "TOPIC")] = (),
+    topic: Annotated[tuple[str, ...], Argument("Copy only the offsets of this topic.", "TOPIC")] = (),
     topics_matching: Annotated[
-        tuple[str, ...], Argument("In topics that match this shell pattern only.", "PATTERN")
+        tuple[str, ...], Argument("Copy only the offsets of topics that match this shell pattern.", "PATTERN")
     ] = (),
 ) -> Unresolved:
-    """Put one group where another one is: TO gets the positions of FROM.
+    """Copy the committed offsets of one group to another group.
 
-    TO must be empty, or not exist yet; FROM may go on reading.
+    Group TO must be empty or not exist yet. Group FROM may keep consuming.
     """
     from logctl.admin.groups.operations import CloneOffsets
 
@@ -353,9 +366,9 @@ def delete(
     *,
     matching: Matching = (),
     all_groups: AllGroups = False,
-    if_exists: Annotated[bool, Argument("Accept a group that does not exist.")] = False,
+    if_exists: Annotated[bool, Argument("Do not fail if a group does not exist.")] = False,
 ) -> Unresolved:
-    """Delete groups with their positions. They must be empty.
+    """Delete empty groups and their committed offsets.
 
     Replaces kafka-consumer-groups --delete, kafka-share-groups --delete and kafka-streams-groups --delete.
     """
@@ -379,16 +392,19 @@ def delete_offsets(group: Group, *, topic: Topics = (), all_topics: AllTopics = 
 @change(risk=Risk.DISRUPTIVE, example={"group": "billing", "everyone": True})
 def remove_members(
     group: Group,
-    members: Annotated[tuple[str, ...], Argument("Member ids, names of static members, or client ids.", "MEMBER")] = (),
+    members: Annotated[
+        tuple[str, ...], Argument("The members to remove: member ids, group instance ids or client ids.", "MEMBER")
+    ] = (),
     *,
-    everyone: Annotated[bool, Argument("All members of the group.", option="--all")] = False,
+    everyone: Annotated[bool, Argument("Remove all members of the group.", option="--all")] = False,
 ) -> Unresolved:
-    """Remove members from a group of any type, so that others read their partitions at once.
+    """Remove members from a group, so that their partitions are reassigned immediately.
 
-    For consumers that died: their group keeps them until their session has timed out. One that still runs joins again.
+    Use this for crashed consumers, which otherwise stay in the group until their session times out. A consumer that is
+    still running rejoins. Works for groups of every type.
     """
     from logctl.admin.groups.members import RemoveMembers
 
     if everyone and members:
-        raise UsageError("--all and names exclude each other")
+        raise UsageError("--all cannot be combined with member names")
     return RemoveMembers(group, None if everyone else members)

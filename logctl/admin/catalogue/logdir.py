@@ -65,7 +65,7 @@ def _brokers(brokers: Sequence[int], listed: str | None) -> list[int]:
     try:
         return [*brokers, *(int(one) for one in (listed or "").split(",") if one.strip())]
     except ValueError:
-        raise UsageError(f"--broker-list {listed}: broker ids joined by ',' were expected") from None
+        raise UsageError(f"--broker-list {listed}: expected comma-separated broker ids") from None
 
 
 def _replicas(session: Session, brokers: list[int], topics: list[str]) -> tuple[Directories, dict[str, LogctlError]]:
@@ -86,14 +86,16 @@ def _replicas(session: Session, brokers: list[int], topics: list[str]) -> tuple[
 def move(
     partitions: Places = (),
     *,
-    broker: Annotated[int, Argument("Id of the broker.", "BROKER")],
-    to: Annotated[str | None, Argument("One of its log directories.", "PATH")] = None,
-    throttle: Annotated[str | None, Argument("What it may copy: 50MiB (a second).", "RATE")] = None,
+    broker: Annotated[int, Argument("Id of the broker that holds the replicas.", "BROKER")],
+    to: Annotated[str | None, Argument("The log directory to move the replicas to.", "PATH")] = None,
+    throttle: Annotated[
+        str | None, Argument("Limit copying between log directories to this many bytes per second: 50MiB.", "RATE")
+    ] = None,
     allow: Allow = (),
 ) -> Operation:
-    """Move replicas to another log directory of their broker, or level its directories.
+    """Move replicas to another log directory of their broker, or balance the broker's directories.
 
-    Without partitions, all directories get about the same bytes, and cordoned ones are emptied.
+    If no partition is named, cordoned directories are emptied and the other directories get about equal bytes.
     """
     from logctl.admin.moves.limits import parse_rate
     from logctl.admin.moves.log_dir_moves import MoveBetweenLogDirs

@@ -6,13 +6,18 @@ from typing import Annotated
 
 from logctl.admin.changes.arguments import Argument
 
-Places = Annotated[tuple[str, ...], Argument("Topics, or some of their partitions.", "TOPIC[:PARTITION,...]")]
+Places = Annotated[
+    tuple[str, ...],
+    Argument("Topics, each with optional partition numbers: orders or orders:0,1.", "TOPIC[:PARTITION,...]"),
+]
 Throttle = Annotated[
-    str | None, Argument("What each broker may send and take for it: 50MiB (a second), auto or none.", "RATE")
+    str | None, Argument("Replication throttle per broker, in bytes per second (50MiB), or auto or none.", "RATE")
 ]
 Batch = Annotated[int | None, Argument("Move at most N partitions at a time.", "N")]
-PerBroker = Annotated[int, Argument("A broker sends or takes at most N partitions at a time.", "N")]
-Tolerance = Annotated[int, Argument("How far from its share a broker may stay, in percent.", "PERCENT")]
-Pinned = Annotated[tuple[str, ...], Argument("Topics that stay where they are: names or shell patterns.", "TOPIC")]
-Allow = Annotated[tuple[str, ...], Argument("Go ahead although this gate is closed; a refusal names it.", "GATE")]
+PerBroker = Annotated[int, Argument("Let each broker send or receive at most N partitions at a time.", "N")]
+Tolerance = Annotated[int, Argument("How far a broker's load may differ from its even share, in percent.", "PERCENT")]
+Pinned = Annotated[tuple[str, ...], Argument("Do not move replicas of this topic: a name or a shell pattern.", "TOPIC")]
+Allow = Annotated[
+    tuple[str, ...], Argument("Proceed even if this safety check fails, such as disk, racks or min-isr.", "GATE")
+]
 PER_BROKER = 20

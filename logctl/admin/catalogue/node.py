@@ -21,8 +21,10 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.nodes.health import ClusterView
 
-Data = Annotated[str | None, Argument("Data folder. Without it: logctl/ in the user's data folder.", "DIR")]
-Blocking = Annotated[bool, Argument("Even if partitions cannot be read or written meanwhile.")]
+Data = Annotated[
+    str | None, Argument("Data folder of the local nodes. Default: logctl/ in the user's data folder.", "DIR")
+]
+Blocking = Annotated[bool, Argument("Restart a node even if that makes partitions unavailable for reads or writes.")]
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -94,7 +96,7 @@ def describe(
     found = list_nodes(session.cluster, session.deadline)
     known = {node.node_id: node for node in found.found}
     missing = {
-        f"node {one}": OperationFailed(f"node {one} is not in the cluster", f"there are {ids(known)}")
+        f"node {one}": OperationFailed(f"node {one} is not in the cluster", f"the cluster's nodes are {ids(known)}")
         for one in nodes
         if one not in known
     }
@@ -117,12 +119,15 @@ def drain(
     *,
     throttle: Throttle = None,
     batch: Batch = None,
-    cordon: Annotated[bool, Argument("Keep new replicas off it until `node undrain` (Apache Kafka 4.3).")] = False,
+    cordon: Annotated[
+        bool, Argument("Keep new replicas off the broker until `logctl node undrain` (Apache Kafka 4.3 or later).")
+    ] = False,
 ) -> Operation:
-    """Move every replica of a broker to the others: other racks first, then the one that holds the least.
+    """Move all replicas off a broker, preferring other racks and the least loaded brokers.
 
-    Waits until all have arrived, however long that takes; --timeout is how long nothing may get on. After Ctrl-C the
-    cluster goes on moving. A throttle is removed at the end; after an interruption `logctl audit resume` does that.
+    Waits until all new replicas are in sync; --timeout is the longest time without progress. After Ctrl-C the cluster
+    keeps moving replicas, and `logctl reassign status` shows the progress. The throttle is removed at the end, or by
+    `logctl audit resume` after an interruption.
     """
     from logctl.admin.moves.limits import pace_of
     from logctl.admin.nodes.cordon import with_cordon
@@ -136,9 +141,9 @@ def drain(
 def undrain(
     node: Annotated[int, Argument("Id of a broker.", "NODE")], *, throttle: Throttle = None, batch: Batch = None
 ) -> Operation:
-    """Take a drained broker back: remove its cordon, and give it its share of the replicas.
+    """Return a drained broker to service: remove its cordon, and give it an even share of the replicas.
 
-    `logctl reassign rollback` gives it the very replicas that it had.
+    To restore exactly the replicas that the broker had, use `logctl reassign rollback`.
     """
     from logctl.admin.moves.limits import pace_of
     from logctl.admin.moves.reassign import FillNode
@@ -151,16 +156,16 @@ def undrain(
 def decommission(
     node: Annotated[int, Argument("Id of a node.", "NODE", also=("--id",))],
     *,
-    drain: Annotated[bool, Argument("Move its replicas to the brokers that stay first.")] = False,
+    drain: Annotated[bool, Argument("First move the node's replicas to the remaining brokers.")] = False,
     throttle: Throttle = None,
     batch: Batch = None,
     data: Data = None,
 ) -> Unresolved:
-    """Take a node out of the cluster for good: its replicas, its vote, its process, its registration.
+    """Remove a node permanently: take it out of the metadata quorum, stop it and unregister it.
 
-    Refused while it holds replicas, unless they are drained. A node of this machine is stopped, and its directory kept
-    under another name; one that runs elsewhere must be stopped there, and the command repeated. --timeout is how long
-    nothing may get on. Replaces kafka-cluster unregister.
+    Refused while the node holds replicas, unless --drain is given. A node on this machine is stopped, and its directory
+    is renamed and kept. Stop a node on another machine yourself, then repeat the command. --timeout is the longest time
+    without progress. Replaces kafka-cluster unregister.
     """
     from logctl.admin.moves.limits import pace_of
     from logctl.admin.nodes.decommission import Decommission
@@ -173,10 +178,11 @@ def decommission(
 def fill(
     node: Annotated[int, Argument("Id of a broker.", "NODE")], *, throttle: Throttle = None, batch: Batch = None
 ) -> Operation:
-    """Give a broker its share of the replicas, as after it was added: from those that hold the most.
+    """Move replicas to a new or empty broker until it holds an even share.
 
-    Waits until all have arrived, however long that takes; --timeout is how long nothing may get on. After Ctrl-C the
-    cluster goes on moving. A throttle is removed at the end; after an interruption `logctl audit resume` does that.
+    Waits until all new replicas are in sync; --timeout is the longest time without progress. After Ctrl-C the cluster
+    keeps moving replicas, and `logctl reassign status` shows the progress. The throttle is removed at the end, or by
+    `logctl audit resume` after an interruption.
     """
     from logctl.admin.moves.limits import pace_of
     from logctl.admin.moves.reassign import FillNode
@@ -186,9 +192,9 @@ def fill(
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4})
 def demote(node: Annotated[int, Argument("Id of a broker.", "NODE")]) -> Operation:
-    """Let other brokers lead what a broker leads, for work on its machine or when it is slow. Its replicas stay.
+    """Move partition leadership off a broker, for example before maintenance. No replica is moved.
 
-    It becomes the last choice for these partitions; `logctl audit undo` gives the order of before back.
+    The broker becomes the last replica of these partitions; `logctl audit undo` restores the previous replica order.
     """
     from logctl.admin.nodes.demote import DemoteNode
 
@@ -197,17 +203,17 @@ def demote(node: Annotated[int, Argument("Id of a broker.", "NODE")]) -> Operati
 
 @change(risk=Risk.DISRUPTIVE, example={"rolling": True})
 def restart(
-    nodes: Annotated[tuple[str, ...], Argument("Ids of nodes of this machine.", "NODE")] = (),
+    nodes: Annotated[tuple[str, ...], Argument("Ids of the local nodes to restart.", "NODE")] = (),
     *,
-    rolling: Annotated[bool, Argument("All nodes of the data folder.")] = False,
+    rolling: Annotated[bool, Argument("Restart all nodes of the data folder, one at a time.")] = False,
     blocking: Blocking = False,
     data: Data = None,
 ) -> Unresolved:
-    """Restart nodes of this machine one after the other, the active controller last.
+    """Restart nodes on this machine one at a time, the active controller last.
 
-    Looks first at what each restart would block, and refuses it without --blocking. The next node is stopped once the
-    replicas of the one before are in sync again; --timeout is how long nothing may get on. `logctl audit resume` goes
-    on after an interruption.
+    A restart that would make partitions unavailable is refused without --blocking. Each node is stopped only after the
+    previous node's replicas are in sync again. --timeout is the longest time without progress. After an interruption,
+    continue with `logctl audit resume`.
     """
     from logctl.admin.nodes.restart import RestartRequest
 
@@ -218,15 +224,19 @@ def restart(
 
 @change(risk=Risk.DISRUPTIVE, example={"stage": "allow"})
 def secure(
-    stage: Annotated[Literal["allow", "prefer", "require"], Argument("allow, then prefer, then require.", "STAGE")],
+    stage: Annotated[
+        Literal["allow", "prefer", "require"],
+        Argument("The security stage to enter: first allow, then prefer, then require.", "STAGE"),
+    ],
     *,
     blocking: Blocking = False,
     data: Data = None,
 ) -> Unresolved:
-    """Turn on TLS, passwords and ACLs while the nodes of this machine serve: one stage, with a rolling restart.
+    """Enable TLS, passwords and ACLs on this machine's running nodes, one stage per rolling restart.
 
-    allow: clients may log in over TLS, at the same addresses. prefer: nodes use TLS among themselves, and a context of
-    the folder's name logs in as admin. require: clients without a login are refused. The way back is the stage before.
+    allow: clients may log in over TLS, at the same addresses. prefer: nodes use TLS between each other, and a context
+    named after the data folder logs in as admin. require: unauthenticated clients are refused. To go back, run the
+    command with the previous stage.
     """
     from logctl.admin.access.securing import SecureRequest
     from logctl.admin.nodes.restart import RestartRequest
@@ -236,17 +246,24 @@ def secure(
 
 @change(risk=Risk.DISRUPTIVE, example={"nodes": ["kafka-1"], "executable": "dist/logctl"})
 def install(
-    nodes: Annotated[tuple[str, ...], Argument("Names or ids of machines of the inventory.", "NODE")],
+    nodes: Annotated[tuple[str, ...], Argument("Names or node ids of machines in the context's inventory.", "NODE")],
     *,
     executable: Annotated[
-        str | None, Argument("logctl as one file. Without it: the running program, if it is one.", "FILE")
+        str | None, Argument("The single-file logctl executable to install. Default: the running executable.", "FILE")
     ] = None,
-    config: Annotated[str | None, Argument("Settings to add or change on each machine.", "FILE")] = None,
-    unset: Annotated[tuple[str, ...], Argument("Remove this setting from each machine's file.", "NAME")] = (),
+    config: Annotated[
+        str | None, Argument("A file with node settings to add or change on each machine.", "FILE")
+    ] = None,
+    unset: Annotated[
+        tuple[str, ...], Argument("Remove this setting from each node's configuration file.", "NAME")
+    ] = (),
     run_as: Annotated[
-        str | None, Argument("The user of the service; created if missing. Default: as installed, or logctl.", "USER")
+        str | None,
+        Argument("System user that runs the service; created if missing. Default: unchanged, or logctl.", "USER"),
     ] = None,
-    kafka_home: Annotated[str | None, Argument("Apache Kafka's folder there, for engine apache.", "DIR")] = None,
+    kafka_home: Annotated[
+        str | None, Argument("Apache Kafka's installation folder on the machines, for the apache engine.", "DIR")
+    ] = None,
 ) -> Unresolved:
     """Install a node on machines that have only Python, over SSH, and start it as a systemd service.
 

@@ -123,28 +123,30 @@ def moves(session: Session) -> Poll:
 def elect(
     partitions: Places = (),
     *,
-    preferred: Annotated[bool, Argument("The first of the replicas, if it is in sync.")] = False,
-    unclean: Annotated[bool, Argument("Any live replica, where there is no leader: RECORDS ARE LOST.")] = False,
+    preferred: Annotated[bool, Argument("Elect each partition's preferred (first) replica, if it is in sync.")] = False,
+    unclean: Annotated[
+        bool, Argument("Elect an out-of-sync replica for partitions without a leader: RECORDS ARE LOST.")
+    ] = False,
     everywhere: Annotated[
-        bool, Argument("Of the whole cluster.", option="--all", also=("--all-topic-partitions",))
+        bool,
+        Argument("Elect leaders for all partitions of the cluster.", option="--all", also=("--all-topic-partitions",)),
     ] = False,
     path_to_json_file: Annotated[
-        str | None, Argument("Those in a file, as kafka-leader-election takes it.", "FILE")
+        str | None, Argument("Read the partitions from this JSON file, as kafka-leader-election does.", "FILE")
     ] = None,
 ) -> Operation:
-    """Elect the leaders of partitions: the preferred ones, or, where all that were in sync are lost, any replica.
+    """Run a preferred or unclean leader election for partitions.
 
-    An unclean election gives up records that were acknowledged: asks first at a terminal; elsewhere -y is needed.
-    Replaces kafka-leader-election.
+    An unclean election loses acknowledged records, so it needs confirmation or -y. Replaces kafka-leader-election.
     """
     from logctl.admin.topics.elections import Elect, ElectionType, read_places
     from logctl.admin.topics.partitions import parse_places
     from logctl.files.text import read_text, source_name
 
     if preferred == unclean:
-        raise UsageError("say which election: --preferred or --unclean")
+        raise UsageError("choose one election type: --preferred or --unclean")
     if (bool(partitions), everywhere, path_to_json_file is not None).count(True) != 1:
-        raise UsageError("say which partitions: TOPIC, TOPIC:PARTITION, --all-topic-partitions or --path-to-json-file")
+        raise UsageError("select the partitions with one of TOPIC[:PARTITION], --all or --path-to-json-file")
     kind = ElectionType.PREFERRED if preferred else ElectionType.UNCLEAN
     if path_to_json_file is not None:
         text = read_text(path_to_json_file, "--path-to-json-file")
@@ -156,18 +158,20 @@ def elect(
 def move(
     partitions: Places = (),
     *,
-    to: Annotated[str | None, Argument("Ids of the brokers, the preferred leader first: 2,3,1.", "BROKER,...")] = None,
+    to: Annotated[
+        str | None, Argument("Broker ids of the new replicas, the preferred leader first: 2,3,1.", "BROKER,...")
+    ] = None,
     throttle: Throttle = None,
     batch: Batch = None,
     reassignment_json_file: Annotated[
-        str | None, Argument("Partitions with replicas, as kafka-reassign-partitions takes them.", "FILE")
+        str | None, Argument("Read the new replicas from this JSON file, as kafka-reassign-partitions does.", "FILE")
     ] = None,
 ) -> Operation:
-    """Move partitions to other brokers, and wait until their replicas are in sync.
+    """Move partitions to the brokers that you name, and wait until the new replicas are in sync.
 
-    Of several partitions the first is led by the first broker, the next by the second, and so on. After Ctrl-C the
-    cluster goes on moving; `logctl reassign status` shows how far it is. A throttle is removed at the end; after an
-    interruption `logctl audit resume` does that. Replaces kafka-reassign-partitions --execute.
+    With several partitions, the preferred leader rotates through the named brokers. After Ctrl-C the cluster keeps
+    moving replicas, and `logctl reassign status` shows the progress. The throttle is removed at the end, or by
+    `logctl audit resume` after an interruption. Replaces kafka-reassign-partitions --execute.
     """
     from logctl.admin.moves.limits import pace_of
     from logctl.admin.moves.move_partitions import MovePartitions, parse_brokers
@@ -178,31 +182,33 @@ def move(
     pace = pace_of(throttle, batch)
     if reassignment_json_file is not None:
         if partitions or to is not None:
-            raise UsageError("the file says which partitions go where: leave out the partitions and --to")
+            raise UsageError("--reassignment-json-file cannot be combined with partition names or --to")
         text = read_text(reassignment_json_file, "--reassignment-json-file")
         return MovePartitions({}, listed=read_targets(text, source_name(reassignment_json_file)), pace=pace)
     if not partitions:
         raise UsageError("no partition was named", "see `logctl partition move --help`")
     if to is None:
-        raise UsageError("say to which brokers: --to 2,3,1")
+        raise UsageError("no target brokers were named: add --to, such as --to 2,3,1")
     return MovePartitions(parse_places(partitions), parse_brokers(to), pace=pace)
 
 
 @change(risk=Risk.DISRUPTIVE, example={"throttle": "50MiB", "batch": 20}, replaced_by="reassign execute --balance")
 def balance(
     *,
-    by: Annotated[Literal["bytes", "replicas"], Argument("What every broker gets its share of.")] = "bytes",
+    by: Annotated[
+        Literal["bytes", "replicas"], Argument("Balance the brokers by bytes or by replica count.")
+    ] = "bytes",
     tolerance: Tolerance = 5,
     exclude: Pinned = (),
     throttle: Throttle = None,
     batch: Batch = None,
 ) -> Operation:
-    """Move replicas until every broker has its share, and copy as few bytes as possible.
+    """Balance replicas across the brokers, copying as few bytes as possible.
 
-    --dry-run shows what each broker holds now and afterwards, how much is copied, and how much any plan would have to
-    copy at least. Replicas in different racks stay in different racks. Waits until all have arrived; after Ctrl-C the
-    cluster goes on moving, and `logctl reassign status` shows how far it is. A throttle is removed at the end; after an
-    interruption `logctl audit resume` does that.
+    --dry-run shows each broker's load before and after, the bytes to copy, and the minimum that any plan would copy.
+    Replicas in different racks stay in different racks. The command waits until all new replicas are in sync. After
+    Ctrl-C the cluster keeps moving replicas, and `logctl reassign status` shows the progress. The throttle is removed
+    at the end, or by `logctl audit resume` after an interruption.
     """
     from logctl.admin.moves.goals import MoveGoal
     from logctl.admin.moves.limits import pace_of
@@ -213,7 +219,9 @@ def balance(
 
 @change(risk=Risk.DISRUPTIVE, example={"partitions": ["orders:0"], "to": 2})
 def transfer_leader(
-    partitions: Places, *, to: Annotated[int, Argument("Id of a broker with a replica in sync.", "BROKER")]
+    partitions: Places,
+    *,
+    to: Annotated[int, Argument("Id of the new leader, which must have an in-sync replica.", "BROKER")],
 ) -> Operation:
     """Make a broker the preferred leader of partitions, and elect it. Nothing is copied."""
     from logctl.admin.moves.leader_transfer import TransferLeader
@@ -226,7 +234,7 @@ def transfer_leader(
 def cancel_move(
     partitions: Places = (),
     *,
-    everywhere: Annotated[bool, Argument("Every reassignment of the cluster.", option="--all")] = False,
+    everywhere: Annotated[bool, Argument("Cancel all running reassignments.", option="--all")] = False,
     allow: Allow = (),
 ) -> Operation:
     """Cancel running reassignments: the partitions keep the replicas that they had before.
@@ -237,15 +245,15 @@ def cancel_move(
     from logctl.admin.topics.partitions import parse_places
 
     if bool(partitions) == everywhere:
-        raise UsageError("say which reassignments: TOPIC, TOPIC:PARTITION or --all")
+        raise UsageError("select the reassignments to cancel with either TOPIC[:PARTITION] or --all")
     return CancelMoves(None if everywhere else parse_places(partitions), allow)
 
 
 @change(risk=Risk.SAFE, example={}, replaced_by="reassign throttle clear --all")
 def unthrottle() -> Unresolved:
-    """Remove every throttle of replication, from brokers and topics.
+    """Remove all replication throttles from brokers and topics.
 
-    For those that an interrupted reassignment has left. One that still runs goes on without a limit.
+    Use this after an interrupted reassignment. A running reassignment continues unthrottled.
     """
     from logctl.admin.moves.throttle_changes import RemoveThrottles
 

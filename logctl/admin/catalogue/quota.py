@@ -26,12 +26,12 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
 
-User = Annotated[str | None, Argument("Of this user.", "NAME")]
-Client = Annotated[str | None, Argument("Of this client id.", "ID", also=("--client-id",))]
-Address = Annotated[str | None, Argument("Of this address.", "ADDRESS")]
-UserDefaults = Annotated[bool, Argument("Of users that have none of their own.")]
-ClientDefaults = Annotated[bool, Argument("Of client ids that have none of their own.")]
-AddressDefaults = Annotated[bool, Argument("Of addresses that have none of their own.")]
+User = Annotated[str | None, Argument("The user that the quota applies to.", "NAME")]
+Client = Annotated[str | None, Argument("The client id that the quota applies to.", "ID", also=("--client-id",))]
+Address = Annotated[str | None, Argument("The IP address that the quota applies to.", "ADDRESS")]
+UserDefaults = Annotated[bool, Argument("Select the default quota for users.")]
+ClientDefaults = Annotated[bool, Argument("Select the default quota for client ids.")]
+AddressDefaults = Annotated[bool, Argument("Select the default quota for IP addresses.")]
 
 _ENTITY: Final = ("user", "client", "ip", "user_defaults", "client_defaults", "ip_defaults")
 
@@ -108,7 +108,11 @@ def _found(session: Session, entity: Mapping[str, Any]) -> list[Quota]:
 def set_(
     limits: Annotated[
         Mapping[str, str],
-        Argument("producer_byte_rate=10MiB, request_percentage=200, ...", "LIMIT=VALUE", missing="no limit was named"),
+        Argument(
+            "The quota limits to set, such as producer_byte_rate=10MiB or request_percentage=200.",
+            "LIMIT=VALUE",
+            missing="no limit was named",
+        ),
     ],
     *,
     user: User = None,
@@ -118,7 +122,7 @@ def set_(
     client_defaults: ClientDefaults = False,
     ip_defaults: AddressDefaults = False,
 ) -> Operation:
-    """Set limits of a user, a client id, a user with a client id, or an address.
+    """Set quota limits for a user, a client id, a user with a client id, or an IP address.
 
     Replaces kafka-configs --alter --add-config.
     """
@@ -130,7 +134,7 @@ def set_(
 
 @change(example={"limits": ["producer_byte_rate"], "user": "alice"})
 def unset(
-    limits: Annotated[tuple[str, ...], Argument("What to take away.", "LIMIT")],
+    limits: Annotated[tuple[str, ...], Argument("The quota limits to remove, such as producer_byte_rate.", "LIMIT")],
     *,
     user: User = None,
     client: Client = None,
@@ -139,7 +143,7 @@ def unset(
     client_defaults: ClientDefaults = False,
     ip_defaults: AddressDefaults = False,
 ) -> Operation:
-    """Take limits away from a user, a client id, a user with a client id, or an address.
+    """Remove quota limits from a user, a client id, a user with a client id, or an IP address.
 
     Replaces kafka-configs --alter --delete-config.
     """
@@ -151,9 +155,9 @@ def unset(
 
 @change(risk=Risk.DISRUPTIVE, example={"file": "quotas.yaml"})
 def import_(
-    file: Annotated[str, Argument("YAML or JSON with a list `quotas`; '-' reads stdin.", "FILE")],
+    file: Annotated[str, Argument("A YAML or JSON file with a `quotas` list; '-' reads stdin.", "FILE")],
 ) -> Unresolved:
-    """Set the quotas of a file, as `quota export` writes it. Limits that it does not name stay as they are."""
+    """Set the quotas from a file written by `logctl quota export`. Limits that are not in the file are kept."""
     from logctl.admin.state.imports import ImportQuotaFile
 
     return ImportQuotaFile(file)

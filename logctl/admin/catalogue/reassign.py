@@ -165,35 +165,36 @@ def execute(
     file: Annotated[
         str | None,
         Argument(
-            "In place of a goal: JSON of `reassign plan` or Apache's script.",
+            "A reassignment as JSON, from `logctl reassign plan` or kafka-reassign-partitions.",
             "FILE",
             also=("--reassignment-json-file",),
         ),
     ] = None,
     *,
     balance: Annotated[
-        Literal["bytes", "replicas", "rate"] | None, Argument("Give each broker its share of this; rate: of writes.")
+        Literal["bytes", "replicas", "rate"] | None,
+        Argument("Balance the brokers by bytes, replica count or write rate."),
     ] = None,
     drain: Annotated[tuple[str, ...], Argument("Move all replicas off this broker.", "BROKER")] = (),
     replace: Annotated[
-        Pairs, Argument("Move all replicas of a broker, also a dead one, to another.", "BROKER=NEW")
+        Pairs, Argument("Move all replicas of BROKER, which may be down, to broker NEW.", "BROKER=NEW")
     ] = None,
-    replication_factor: Annotated[Pairs, Argument("Give a topic so many replicas.", "TOPIC=N")] = None,
-    repair_racks: Annotated[bool, Argument("Spread each partition evenly over the racks.")] = False,
-    leaders: Annotated[bool, Argument("Give each broker its share of the preferred leaders.")] = False,
+    replication_factor: Annotated[Pairs, Argument("Change the replication factor of TOPIC to N.", "TOPIC=N")] = None,
+    repair_racks: Annotated[bool, Argument("Spread each partition's replicas evenly across racks.")] = False,
+    leaders: Annotated[bool, Argument("Balance the preferred leaders across the brokers.")] = False,
     tolerance: Tolerance = 5,
     pin: Pinned = (),
-    exclude: Annotated[tuple[str, ...], Argument("A broker that neither gives nor takes.", "BROKER")] = (),
+    exclude: Annotated[tuple[str, ...], Argument("Move no replica to or from this broker.", "BROKER")] = (),
     throttle: Throttle = "auto",
     per_broker: PerBroker = PER_BROKER,
     batch: Batch = None,
     allow: Allow = (),
 ) -> Operation:
-    """Move replicas for a goal, or as a file says: in waves, throttled, until all are in sync.
+    """Reassign replicas to reach a goal or to match a file, in throttled waves, and wait until they are in sync.
 
-    Goals can be combined. --timeout is how long nothing may arrive. After Ctrl-C the cluster finishes the wave; the
-    same command, or `logctl audit resume`, does the rest and removes the throttles. Replaces kafka-reassign-partitions
-    --execute.
+    Goals such as --balance and --drain can be combined. --timeout is the longest time without progress. After Ctrl-C
+    the cluster finishes the current wave; repeat the command or run `logctl audit resume` to move the rest and remove
+    the throttles. Replaces kafka-reassign-partitions --execute.
     """
     from logctl.admin.moves.goals import MoveGoal
     from logctl.admin.moves.limits import pace_of
@@ -208,7 +209,10 @@ def execute(
     if file is None:
         return Reassign(goal, limits)
     if goal != MoveGoal():
-        raise UsageError("the file says which partitions go where", "leave out the goal, or the file")
+        raise UsageError(
+            "a reassignment file cannot be combined with a goal such as --balance or --drain",
+            "leave out the goal, or the file",
+        )
     return Reassign(None, limits, read_reassignment(file), f"reassign as in {file}")
 
 
@@ -224,10 +228,10 @@ def _brokers(texts: tuple[str, ...], option: str) -> tuple[int, ...]:
 
 @change(risk=Risk.DISRUPTIVE, example={})
 def cancel(partitions: Places = (), *, allow: Allow = ()) -> Operation:
-    """Cancel running reassignments, all if none is named, and remove the throttles that logctl has set for them.
+    """Cancel running reassignments, and remove the throttles that logctl set for them.
 
-    Refused while an original replica is down or not in sync. Waves that have ended stay; `logctl reassign rollback`
-    moves them back. Replaces kafka-reassign-partitions --cancel.
+    If no partition is named, all reassignments are cancelled. Refused while an original replica is down or out of sync.
+    Completed moves are kept; `logctl reassign rollback` reverts them. Replaces kafka-reassign-partitions --cancel.
     """
     from logctl.admin.moves.cancel import CancelMoves
     from logctl.admin.topics.partitions import parse_places
@@ -237,14 +241,20 @@ def cancel(partitions: Places = (), *, allow: Allow = ()) -> Operation:
 
 @change(risk=Risk.DISRUPTIVE, example={"reassignment": "last"})
 def rollback(
-    reassignment: Annotated[str, Argument("A file of `reassign plan`, an id of `reassign list`, or last.", "PLAN")],
+    reassignment: Annotated[
+        str,
+        Argument(
+            "The reassignment: a file from `logctl reassign plan`, an id from `logctl reassign list`, or 'last'.",
+            "PLAN",
+        ),
+    ],
     *,
     throttle: Throttle = "auto",
     per_broker: PerBroker = PER_BROKER,
     batch: Batch = None,
     allow: Allow = (),
 ) -> Unresolved:
-    """Give partitions the replicas that they had before a reassignment, whether it has ended or not."""
+    """Restore the replicas that partitions had before a running or completed reassignment."""
     from logctl.admin.moves.limits import pace_of
     from logctl.admin.moves.reassign import RollBack
 
@@ -252,8 +262,10 @@ def rollback(
 
 
 @change(verb="throttle set", example={"rate": "100MiB"})
-def set_throttle(rate: Annotated[str, Argument("What each broker may send and take a second.", "RATE")]) -> Unresolved:
-    """Change the throttle of a running move, also for its later waves."""
+def set_throttle(
+    rate: Annotated[str, Argument("The new throttle per broker, in bytes per second: 100MiB.", "RATE")],
+) -> Unresolved:
+    """Change the throttle of a running reassignment, including its later waves."""
     from logctl.admin.moves.limits import parse_rate
     from logctl.admin.moves.throttle_changes import ChangeThrottleRate
 
@@ -262,9 +274,12 @@ def set_throttle(rate: Annotated[str, Argument("What each broker may send and ta
 
 @change(verb="throttle clear", example={})
 def clear_throttles(
-    *, everything: Annotated[bool, Argument("Every throttle, also of others and in use.", option="--all")] = False
+    *,
+    everything: Annotated[
+        bool, Argument("Remove all replication throttles, even if in use or set by other tools.", option="--all")
+    ] = False,
 ) -> Operation | Unresolved:
-    """Remove the throttles that interrupted runs have left; what was set before them comes back."""
+    """Remove the throttles left by interrupted reassignments, and restore the previous throttle settings."""
     from logctl.admin.moves.throttle_changes import RemoveLeftovers, RemoveThrottles
 
     return RemoveThrottles() if everything else RemoveLeftovers()

@@ -22,12 +22,12 @@ class PartitionOffsets(TypedDict):
     name: Annotated[str, "topic-partition"]
     topic: str
     partition: int
-    earliest: Annotated[int, "the first offset that is still there"]
+    earliest: Annotated[int, "the log start offset"]
     latest: Annotated[int, "the offset the next record will get"]
     stable: Annotated[int, "the last stable offset: as far as read_committed consumers read"]
-    offset: Annotated[int | None, "where --time points; null when no record is as young as that"]
-    timestamp_ms: Annotated[int | None, "of the record there; null where there is none"]
-    leader_epoch: Annotated[int | None, "in which that record was written; null where unknown"]
+    offset: Annotated[int | None, "the offset for --time; null if all records are older"]
+    timestamp_ms: Annotated[int | None, "timestamp of the record at `offset`; null without such a record"]
+    leader_epoch: Annotated[int | None, "leader epoch of the record at `offset`; null if unknown"]
 
 
 OFFSETS = Listing(
@@ -83,7 +83,7 @@ def offsets(
     places = [(topic.name, one.number) for topic in found.topics for one in topic.partitions]
     places = [place for place in places if not wanted or place[1] in wanted]
     if not places and wanted:
-        raise UsageError(f"none of these topics has partition {', '.join(map(str, sorted(wanted)))}")
+        raise UsageError(f"no selected topic has partition {', '.join(map(str, sorted(wanted)))}")
     if when is None:
         when = default_when(session.cluster, session.deadline)
     looked_up, failures = look_up(session.cluster, places, when, session.deadline)
@@ -95,7 +95,7 @@ def _numbers(partitions: Sequence[int], text: str | None) -> set[int]:
     try:
         return {*partitions, *(int(number) for number in (text or "").split(",") if number.strip())}
     except ValueError:
-        raise UsageError(f"--partitions {text}: numbers joined by ',' were expected") from None
+        raise UsageError(f"--partitions {text}: expected comma-separated partition numbers") from None
 
 
 def _item(place: TopicPartition, offsets: LogOffsets) -> PartitionOffsets:

@@ -21,9 +21,11 @@ def apply(
         ),
     ],
     *,
-    delete: Annotated[bool, Argument("Also delete what is in the files' scopes but not declared in them.")] = False,
+    delete: Annotated[
+        bool, Argument("Also delete resources that are within the files' scopes but not declared.")
+    ] = False,
 ) -> Unresolved:
-    """Make the cluster what the files declare. What they do not declare stays, unless --delete is given."""
+    """Change the cluster to match state files. Undeclared resources are kept unless --delete is given."""
     from logctl.admin.state.imports import ApplyFiles
 
     return ApplyFiles(files, delete)

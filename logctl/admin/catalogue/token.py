@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
     from logctl.admin.contexts.session import Session
 
-TokenId = Annotated[str, Argument("The id, as `logctl token list` shows it.", "TOKEN")]
+TokenId = Annotated[str, Argument("The token id, from `logctl token list`.", "TOKEN")]
 _LONGEST_MS: Final = 2**62
 
 
@@ -45,16 +45,23 @@ def list_(
 
 @change(example={"file": "job.properties", "lifetime": "12h", "renewer": ["User:scheduler"]})
 def create(
-    file: Annotated[str, Argument("A new file for the login, as client properties; only you can read it.", "FILE")],
+    file: Annotated[str, Argument("A new file for the token's client properties, readable only by you.", "FILE")],
     *,
-    owner: Annotated[str | None, Argument("The user that it logs in as; you if not given.", "PRINCIPAL")] = None,
-    renewer: Annotated[tuple[str, ...], Argument("Another user that may renew and expire it.", "PRINCIPAL")] = (),
-    lifetime: Annotated[str | None, Argument("How long it can be renewed: 12h, 7d.", "DURATION")] = None,
+    owner: Annotated[
+        str | None, Argument("The principal that owns the token. Default: your own principal.", "PRINCIPAL")
+    ] = None,
+    renewer: Annotated[
+        tuple[str, ...], Argument("Another principal that may renew and expire the token.", "PRINCIPAL")
+    ] = (),
+    lifetime: Annotated[
+        str | None, Argument("Maximum lifetime of the token, including renewals: 12h, 7d.", "DURATION")
+    ] = None,
     mechanism: Annotated[
-        Literal["SCRAM-SHA-256", "SCRAM-SHA-512"], Argument("A mechanism that the listener offers.")
+        Literal["SCRAM-SHA-256", "SCRAM-SHA-512"],
+        Argument("SASL mechanism for logging in with the token; the listener must enable it."),
     ] = "SCRAM-SHA-512",
 ) -> Operation:
-    """Create a delegation token: a login for a job, which ends by itself.
+    """Create a delegation token: temporary credentials, for example for a batch job.
 
     Replaces kafka-delegation-tokens --create.
     """
@@ -67,9 +74,12 @@ def create(
 def renew(
     token: TokenId,
     *,
-    period: Annotated[str | None, Argument("From now; the most that is allowed if not given.", "DURATION")] = None,
+    period: Annotated[
+        str | None,
+        Argument("Keep the token valid for this long from now. Default: the longest period allowed.", "DURATION"),
+    ] = None,
 ) -> Operation:
-    """Give a delegation token a later expiry, within its lifetime.
+    """Extend the expiry time of a delegation token, up to its maximum lifetime.
 
     Replaces kafka-delegation-tokens --renew.
     """
@@ -82,9 +92,11 @@ def renew(
 def expire(
     token: TokenId,
     *,
-    after: Annotated[str | None, Argument("From now; at once if not given.", "DURATION")] = None,
+    after: Annotated[
+        str | None, Argument("Expire the token after this long. Default: immediately.", "DURATION")
+    ] = None,
 ) -> Operation:
-    """End a delegation token. Connections that have logged in with it stay open.
+    """Expire a delegation token. Connections that already logged in with the token stay open.
 
     Replaces kafka-delegation-tokens --expire.
     """
@@ -101,5 +113,5 @@ def _period_ms(text: str | None) -> int:
         return UNSET_MS
     period_ms = span_ms(text.lower())
     if period_ms is None or not 1 <= period_ms < _LONGEST_MS:
-        raise UsageError(f"{text!r} is not a duration", "write it as 30m, 12h or 7d")
+        raise UsageError(f"{text!r} is not a duration", "write a duration such as 30m, 12h or 7d")
     return int(period_ms)

@@ -10,6 +10,7 @@ from logctl.admin.catalogue.move_arguments import (
     PER_BROKER,
     Allow,
     PerBroker,
+    Places,
     Throttle,
 )
 from logctl.admin.catalogue.read_registry import Repeat, SnapshotFact, read
@@ -44,10 +45,12 @@ if TYPE_CHECKING:
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC", also=("--topic",))]
 TopicName = Annotated[str, Argument("The topic's name.", "TOPIC", also=("--topic",))]
-Config = Annotated[Mapping[str, str] | None, Argument("A setting.", "NAME=VALUE")]
-NewPartitions = Annotated[str | None, Argument("Brokers of each new partition.", "1:2,2:3")]
-IfExists = Annotated[bool, Argument("Accept a topic that does not exist.")]
-IfNotExists = Annotated[bool, Argument("Accept a topic that exists already.")]
+Config = Annotated[Mapping[str, str] | None, Argument("A topic setting, such as retention.ms=7d.", "NAME=VALUE")]
+NewPartitions = Annotated[
+    str | None, Argument("Broker ids for the new partitions: ':' between replicas, ',' between partitions.", "1:2,2:3")
+]
+IfExists = Annotated[bool, Argument("Do not fail if a topic does not exist.")]
+IfNotExists = Annotated[bool, Argument("Do not fail if the topic already exists.")]
 WithOverrides = Annotated[
     bool, Argument("Only topics that override a default setting.", option="--topics-with-overrides")
 ]
@@ -209,15 +212,17 @@ def _descriptions(session: Session, meant: TopicSelection, faults: set[str], wit
 def create(
     topics: Topics,
     *,
-    partitions: Annotated[int | None, Argument("How many; the cluster's default if not given.")] = None,
-    replication_factor: Annotated[int | None, Argument("Replicas of each; the cluster's default if not given.")] = None,
+    partitions: Annotated[int | None, Argument("Number of partitions. Default: the broker's num.partitions.")] = None,
+    replication_factor: Annotated[
+        int | None, Argument("Replicas per partition. Default: the broker's default.replication.factor.")
+    ] = None,
     config: Config = None,
     replica_assignment: Annotated[
-        str | None, Argument("Brokers of each partition, instead of counts.", "1:2,2:3")
+        str | None, Argument("Broker ids for each partition: ':' between replicas, ',' between partitions.", "1:2,2:3")
     ] = None,
     if_not_exists: IfNotExists = False,
 ) -> Operation:
-    """Create topics, all alike, and wait until the cluster shows them.
+    """Create topics, and wait until they appear in the cluster's metadata.
 
     Replaces kafka-topics --create.
     """
@@ -238,16 +243,17 @@ def create(
 def alter(
     topic: TopicName,
     *,
-    partitions: Annotated[int | None, Argument("The number of partitions afterwards.", "TOTAL")] = None,
+    partitions: Annotated[int | None, Argument("The new total number of partitions.", "TOTAL")] = None,
     replica_assignment: NewPartitions = None,
     config: Config = None,
-    delete_config: Annotated[tuple[str, ...], Argument("A setting to put back to its default.", "NAME")] = (),
-    replication_factor: Annotated[int | None, Argument("Replicas of each partition afterwards.")] = None,
+    delete_config: Annotated[tuple[str, ...], Argument("Reset this topic setting to its default.", "NAME")] = (),
+    replication_factor: Annotated[int | None, Argument("The new number of replicas per partition.")] = None,
 ) -> Operation:
-    """Give a topic more partitions, other settings, or another number of replicas.
+    """Add partitions to a topic, or change its settings or replication factor.
 
-    Replicas are copied, which the command waits for; that is done by itself, without other changes. Replaces
-    kafka-topics --alter.
+    After partitions are added, a key may map to another partition. --replication-factor cannot be combined with other
+    changes, and waits while replicas are copied without a throttle; for a throttled copy, use
+    `logctl reassign execute`. Replaces kafka-topics --alter.
     """
     from logctl.admin.configs.input import plain_settings
     from logctl.admin.moves.goals import MoveGoal
@@ -263,7 +269,10 @@ def alter(
     brokers = parse_assignment(replica_assignment)
     if replication_factor is not None:
         if partitions is not None or brokers or settings:
-            raise UsageError("--replication-factor is changed by itself", "make the other changes with another command")
+            raise UsageError(
+                "--replication-factor cannot be combined with other changes",
+                "make the other changes with another command",
+            )
         return Reassign(MoveGoal(factors={topic: replication_factor}))
     return AlterTopic(topic, partitions, brokers, settings)
 
@@ -271,15 +280,15 @@ def alter(
 @change(risk=Risk.DISRUPTIVE, example={"topic": "orders", "factor": 3}, replaced_by="topic alter --replication-factor")
 def set_rf(
     topic: Annotated[str, Argument("The name of the topic.", "TOPIC")],
-    factor: Annotated[int, Argument("Replicas of each partition afterwards.", "FACTOR")],
+    factor: Annotated[int, Argument("The new number of replicas per partition.", "FACTOR")],
     *,
     throttle: Throttle = "auto",
     per_broker: PerBroker = PER_BROKER,
     allow: Allow = (),
 ) -> Operation:
-    """Change the replication factor of a topic, with the waves, throttles and gates of `logctl reassign execute`.
+    """Change the replication factor of a topic, throttled and checked as by `logctl reassign execute`.
 
-    New replicas go to other racks first. Replicas that are not in sync, or share a rack, are the first to go.
+    New replicas are placed in other racks first. Replicas that are out of sync or share a rack are removed first.
     """
     from logctl.admin.moves.goals import MoveGoal
     from logctl.admin.moves.limits import pace_of
@@ -294,19 +303,18 @@ def add_partitions(
     total: Annotated[
         int,
         Argument(
-            "The number of partitions afterwards.",
+            "The new total number of partitions.",
             "TOTAL",
             also=("--partitions",),
-            missing="say how many partitions the topic is to have",
+            missing="the new number of partitions was not given",
         ),
     ],
     *,
     replica_assignment: NewPartitions = None,
 ) -> Operation:
-    """Give a topic more partitions: TOTAL is their number afterwards.
+    """Increase the number of partitions of a topic to TOTAL.
 
-    Records with a key may go to another partition than before, and partitions cannot be taken away again.
-    Replaces kafka-topics --alter --partitions.
+    A key may then map to another partition, and partitions cannot be removed again.
     """
     from logctl.admin.topics.changes import AddPartitions
     from logctl.admin.topics.partitions import parse_assignment
@@ -316,16 +324,24 @@ def add_partitions(
 
 @change(example={"source": "orders", "target": "orders-v2"})
 def clone(
-    source: Annotated[str, Argument("The topic to copy the definition of.", "SOURCE", missing="no topic was named")],
-    target: Annotated[str | None, Argument("Its clone; needed unless it comes from another cluster.", "NEW")] = None,
+    source: Annotated[str, Argument("The topic to clone.", "SOURCE", missing="no topic was named")],
+    target: Annotated[
+        str | None, Argument("Name of the new topic; optional when cloning from another cluster.", "NEW")
+    ] = None,
     *,
     from_bootstrap: Annotated[
-        str | None, Argument("The cluster that SOURCE is in, if another.", "HOST:PORT,...")
+        str | None, Argument("Read the source topic from the cluster at this address.", "HOST:PORT,...")
     ] = None,
-    from_context: Annotated[str | None, Argument("The same, by the name of its context.", "NAME")] = None,
-    partitions: Annotated[int | None, Argument("Another number than SOURCE has.")] = None,
-    replication_factor: Annotated[int | None, Argument("Other replicas than SOURCE has.")] = None,
-    config: Annotated[Mapping[str, str] | None, Argument("A setting in addition or instead.", "NAME=VALUE")] = None,
+    from_context: Annotated[
+        str | None, Argument("Read the source topic from the cluster of this context.", "NAME")
+    ] = None,
+    partitions: Annotated[int | None, Argument("Number of partitions. Default: as in the source topic.")] = None,
+    replication_factor: Annotated[
+        int | None, Argument("Replicas per partition. Default: as in the source topic.")
+    ] = None,
+    config: Annotated[
+        Mapping[str, str] | None, Argument("Add or override a setting in the new topic.", "NAME=VALUE")
+    ] = None,
     if_not_exists: IfNotExists = False,
 ) -> Unresolved:
     """Create a topic with the partitions, replication factor and settings of another; records are not copied."""
@@ -343,31 +359,32 @@ def clone(
 
 @change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders"], "before": "2026-01-31T12:00:00Z"})
 def trim(
-    topics: Annotated[tuple[str, ...], Argument("Topics, or some of their partitions.", "TOPIC[:PARTITION,...]")] = (),
+    topics: Places = (),
     *,
-    before_offset: Annotated[int | None, Argument("The first offset to keep.", "OFFSET")] = None,
+    before_offset: Annotated[int | None, Argument("Delete the records before this offset.", "OFFSET")] = None,
     before: Annotated[
-        str | None, Argument("Keep what is as young as this: 2026-01-31T12:00:00Z, @MS, 2h.", "TIME")
+        str | None,
+        Argument("Delete the records older than this time or age: 2026-01-31T12:00:00Z, @EPOCH_MS, 2h.", "TIME"),
     ] = None,
-    to_latest: Annotated[bool, Argument("Keep nothing of what is there now.")] = False,
+    to_latest: Annotated[bool, Argument("Delete all records up to the latest offset.")] = False,
     offset_json_file: Annotated[
-        str | None, Argument("Offsets in a file, as kafka-delete-records takes it.", "FILE")
+        str | None, Argument("Read partitions and offsets from this JSON file, as kafka-delete-records does.", "FILE")
     ] = None,
 ) -> Unresolved:
-    """Delete the oldest records of topics: before an offset, a moment, or all there are now.
+    """Delete the oldest records of topics: before an offset, before a time, or all records.
 
-    Shows how many records go, and about how many bytes. There is no way back: asks first at a terminal; elsewhere -y
-    is needed. Replaces kafka-delete-records.
+    The preview shows the number of records and their approximate size. Deletion cannot be undone, so it needs
+    confirmation or -y. Replaces kafka-delete-records.
     """
     from logctl.admin.topics.delete_records import TrimAsListed, TrimBefore, cut_of, read_cuts
     from logctl.admin.topics.partitions import parse_places
     from logctl.files.text import read_text, source_name
 
     if (before_offset is not None, before is not None, to_latest, offset_json_file is not None).count(True) != 1:
-        raise UsageError("say where to cut: one of --before-offset, --before, --to-latest, --offset-json-file")
+        raise UsageError("select the records with one of --before-offset, --before, --to-latest, --offset-json-file")
     if offset_json_file is not None:
         if topics:
-            raise UsageError("the file names the partitions: leave out the topics")
+            raise UsageError("--offset-json-file cannot be combined with topic names")
         text = read_text(offset_json_file, "--offset-json-file")
         return TrimAsListed(read_cuts(text, source_name(offset_json_file)))
     if not topics:
@@ -380,16 +397,18 @@ def delete(
     topics: Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC")] = (),
     *,
     regex: Annotated[
-        str | None, Argument("A regular expression, as kafka-topics takes it.", "REGEX", option="--topic")
+        str | None,
+        Argument(
+            "Delete the topics that match this regular expression, as in kafka-topics.", "REGEX", option="--topic"
+        ),
     ] = None,
-    matching: Annotated[tuple[str, ...], Argument("Every topic that matches this shell pattern.", "PATTERN")] = (),
+    matching: Annotated[tuple[str, ...], Argument("Delete the topics that match this shell pattern.", "PATTERN")] = (),
     if_exists: IfExists = False,
-    internal: Annotated[bool, Argument("Also the cluster's own topics.")] = False,
+    internal: Annotated[bool, Argument("Allow deleting internal topics, such as __consumer_offsets.")] = False,
 ) -> Operation:
-    """Delete topics with every record in them, and wait until they are gone.
+    """Delete topics with all their records, and wait until the topics are gone.
 
-    Asks first at a terminal; elsewhere -y is needed. --dry-run shows what a pattern matches.
-    Replaces kafka-topics --delete.
+    Needs confirmation or -y. --dry-run shows which topics a pattern matches. Replaces kafka-topics --delete.
     """
     from logctl.admin.topics.changes import DeleteTopics
     from logctl.admin.topics.topics import selection_of

@@ -196,7 +196,7 @@ def _places(
         if (not partitions or one.number in partitions) and (broker is None or broker in one.replicas)
     ]
     if partitions and not places:
-        where = "none of these topics has" if broker is None else f"broker {broker} has no replica of"
+        where = "no selected topic has" if broker is None else f"broker {broker} has no replica of"
         raise UsageError(f"{where} partition {', '.join(map(str, partitions))}")
     return places, dict(found.failures)
 
@@ -206,23 +206,28 @@ def _places(
 
 @change(risk=Risk.DESTRUCTIVE, example={"topic": "orders", "partition": 0, "start_offset": 42})
 def abort(
-    topic: Annotated[str, Argument("Where the transaction hangs.", "TOPIC", also=("--topic",))],
+    topic: Annotated[str, Argument("The topic of the hanging transaction.", "TOPIC", also=("--topic",))],
     *,
     partition: Annotated[
         int,
-        Argument("In which partition.", "N", also=("-p",), missing="no partition was named: add --partition"),
+        Argument(
+            "The partition of the hanging transaction.",
+            "N",
+            also=("-p",),
+            missing="no partition was named: add --partition",
+        ),
     ],
     start_offset: Annotated[
         int,
         Argument(
-            "Where it begins, as find-hanging shows it.",
+            "The transaction's start offset, from `logctl txn find-hanging`.",
             "OFFSET",
-            missing="the place where the transaction begins was not named: add --start-offset",
+            missing="the transaction's start offset was not given: add --start-offset",
         ),
     ],
-    force: Annotated[bool, Argument("Even though its coordinator still knows it.")] = False,
+    force: Annotated[bool, Argument("Abort the transaction even if its coordinator still tracks it.")] = False,
 ) -> Operation:
-    """Abort a transaction that hangs in a partition: its records are dropped, and readers get past it.
+    """Abort a hanging transaction in a partition, so that read_committed consumers skip its records and continue.
 
     Replaces kafka-transactions abort.
     """
@@ -238,7 +243,7 @@ def terminate(
         Argument("The transactional id.", "TXN", also=("--transactional-id",), missing="no transactional id was named"),
     ],
 ) -> Operation:
-    """End the open transaction of a transactional id: its producer is fenced, what it wrote is aborted.
+    """Abort the open transaction of a transactional id, and fence its producer.
 
     Replaces kafka-transactions force-terminate.
     """

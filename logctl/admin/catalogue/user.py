@@ -16,17 +16,17 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
 
-Name = Annotated[str, Argument("The name to log in with.", "USER")]
+Name = Annotated[str, Argument("The user name.", "USER")]
 Password = Annotated[
     str,
     Argument(
-        "Where the password is: env:NAME, file:PATH (mode 0600), keyring:SERVICE/USER, '-' for a line of stdin; never "
-        "the password itself. Without it, it is asked for.",
+        "Source of the password: env:NAME, file:PATH (mode 0600), keyring:SERVICE/USER, or '-' for stdin; never "
+        "the password itself. By default logctl prompts for the password.",
         "PLACE",
     ),
 ]
 _MECHANISMS = "SCRAM-SHA-256 or SCRAM-SHA-512"
-Iterations = Annotated[int | None, Argument("Rounds of the key derivation, 4096 to 16384; 8192 if not given.", "N")]
+Iterations = Annotated[int | None, Argument("SCRAM iteration count, from 4096 to 16384. Default: 8192.", "N")]
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -54,7 +54,7 @@ def list_(
     }
     for name in chosen.exact():
         if name not in failures and all(user.name != name for user in users):
-            failures[name] = OperationFailed(f"user {name} does not exist", "`logctl user list` shows those that do")
+            failures[name] = OperationFailed(f"user {name} does not exist", "run `logctl user list` to list the users")
     if failures and not users:
         raise next(iter(failures.values()))
     return LISTED.view([user_item(user) for user in users], failures)
@@ -69,7 +69,8 @@ def create(
     *,
     password: Password = "prompt:",
     mechanism: Annotated[
-        str | None, Argument(f"{_MECHANISMS}; by default each that the cluster has enabled, or else the first.", "NAME")
+        str | None,
+        Argument(f"{_MECHANISMS}. Default: each mechanism enabled in the cluster, or else SCRAM-SHA-256.", "NAME"),
     ] = None,
     iterations: Iterations = None,
 ) -> Unresolved:
@@ -89,10 +90,12 @@ def alter(
     name: Name,
     *,
     password: Password = "prompt:",
-    mechanism: Annotated[str | None, Argument(f"{_MECHANISMS}; by default each that the user has.", "NAME")] = None,
+    mechanism: Annotated[
+        str | None, Argument(f"{_MECHANISMS}. Default: each mechanism that the user has a password for.", "NAME")
+    ] = None,
     iterations: Iterations = None,
 ) -> Unresolved:
-    """Give a user another password, or one for another mechanism.
+    """Change a user's password, or add a password for another SCRAM mechanism.
 
     Replaces kafka-configs --alter --entity-type users --add-config SCRAM-SHA-256=[password=...].
     """
@@ -107,8 +110,8 @@ def alter(
 def delete(
     name: Name,
     *,
-    mechanism: Annotated[tuple[str, ...], Argument("Only the password for this mechanism.", "NAME")] = (),
-    if_exists: Annotated[bool, Argument("Accept a user that does not exist.")] = False,
+    mechanism: Annotated[tuple[str, ...], Argument("Delete only the password for this SCRAM mechanism.", "NAME")] = (),
+    if_exists: Annotated[bool, Argument("Do not fail if the user does not exist.")] = False,
 ) -> Operation:
     """Delete a user, or its password for one mechanism.
 

@@ -23,10 +23,10 @@ class PeekedHeader(TypedDict):
 
 class PeekedRecord(TypedDict):
     offset: int
-    place: Annotated[Literal["read", "next", "later"], "before the committed offset, at it, or after it"]
+    place: Annotated[Literal["read", "next", "later"], "whether the record is before, at or after the committed offset"]
     timestamp_ms: Annotated[int | None, "ms since 1970"]
-    key: Annotated[str | None, "as text; bytes that are none as \\xNN"]
-    value: Annotated[str | None, "as text; bytes that are none as \\xNN"]
+    key: Annotated[str | None, "decoded as UTF-8, with invalid bytes as \\xNN"]
+    value: Annotated[str | None, "decoded as UTF-8, with invalid bytes as \\xNN"]
     value_bytes: Annotated[int | None, "size of the value; null for a tombstone"]
     headers: list[PeekedHeader]
 

@@ -348,16 +348,16 @@ def ids_text(ids: Any) -> str:
 
 class FeatureItem(TypedDict):
     name: str
-    lowest: Annotated[int | None, "lowest level that every broker can run; null where they have none in common"]
+    lowest: Annotated[int | None, "lowest level that all brokers support; null without a common level"]
     highest: int | None
-    level: Annotated[int, "what the cluster runs; 0 for none"]
+    level: Annotated[int, "the feature's finalized level; 0 if disabled"]
     release: Annotated[str | None, "name of the level, for metadata.version"]
-    can_rise: Annotated[bool, "the brokers could run more than is agreed on"]
+    can_rise: Annotated[bool, "all brokers support a level above the finalized level"]
 
 
 class OfFeatures(TypedDict):
     cluster_id: str | None
-    epoch: Annotated[int | None, "counts changes of levels"]
+    epoch: Annotated[int | None, "epoch of the finalized features; grows when a level changes"]
 
 
 FEATURES = Listing(

@@ -32,7 +32,7 @@ def register(app: typer.Typer) -> None:
 def export_command(
     session: Session, wanted: Arguments, pattern: AnyPattern = "any", form: DocumentForm = Format.YAML
 ) -> None:
-    """Write ACLs as a document that `acl import` reads, and that can stand in a state file.
+    """Print ACLs as YAML or JSON, for `logctl acl import` or a state file.
 
     \b
     Example:

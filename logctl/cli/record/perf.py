@@ -43,17 +43,17 @@ class Mode(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as 
 class MeasuredPhase(TypedDict):
     name: Annotated[str, "produce or consume"]
     topic: str
-    records: Annotated[int, "acknowledged, or read"]
-    size_bytes: Annotated[int, "of their keys and values"]
+    records: Annotated[int, "number of records acknowledged or consumed"]
+    size_bytes: Annotated[int, "total size of the records' keys and values"]
     elapsed_ms: float
     records_per_s: float
     bytes_per_s: float
-    latency_mean_ms: Annotated[float | None, "from handing a record over to its acknowledgement; null when reading"]
+    latency_mean_ms: Annotated[float | None, "mean time from send to acknowledgement; null when consuming"]
     latency_p50_ms: float | None
     latency_p95_ms: float | None
     latency_p99_ms: float | None
     latency_max_ms: float | None
-    first_record_ms: Annotated[float | None, "until the first record was read; null when writing"]
+    first_record_ms: Annotated[float | None, "time until the first record was consumed; null when producing"]
 
 
 class OfRun(TypedDict):
@@ -95,34 +95,44 @@ PERF = Listing(
 @reading(PERF)
 def perf_command(
     session: Session,
-    mode: Annotated[Mode, typer.Argument(metavar="[both|produce|consume]", help="What to measure.")] = Mode.BOTH,
+    mode: Annotated[
+        Mode, typer.Argument(metavar="[both|produce|consume]", help="Measure producing, consuming or both.")
+    ] = Mode.BOTH,
     topic: Annotated[
-        str | None, typer.Option("--topic", help="An existing topic, instead of one made for this and deleted.")
+        str | None, typer.Option("--topic", help="Use this existing topic instead of a temporary topic.")
     ] = None,
     records: Annotated[
-        int | None, typer.Option("-n", "--num-records", "--messages", help="How many; 100,000 without --duration.")
+        int | None,
+        typer.Option(
+            "-n",
+            "--num-records",
+            "--messages",
+            help="Number of records. Default: 100,000, or unlimited with --duration.",
+        ),
     ] = None,
-    duration: Annotated[str | None, typer.Option("--duration", help="For so long at most: 10s, 1m.")] = None,
-    size: Annotated[int, typer.Option("--size", "--record-size", help="Bytes of each value.")] = 100,
+    duration: Annotated[str | None, typer.Option("--duration", help="Stop measuring after this long: 10s, 1m.")] = None,
+    size: Annotated[int, typer.Option("--size", "--record-size", help="Size of each record value in bytes.")] = 100,
     rate: Annotated[
-        float | None, typer.Option("--rate", "--throughput", help="Records a second; as many as can be by default.")
+        float | None, typer.Option("--rate", "--throughput", help="Records to produce per second. Default: unlimited.")
     ] = None,
     acks: AcksChoice = Acks.ALL,
     compression: CompressionChoice = Compression.NONE,
     idempotent: Idempotent = True,
-    batch_size: Annotated[int, typer.Option("--batch-size", help="Bytes at which a batch is full.")] = 131_072,
-    partitions: Annotated[int, typer.Option("--partitions", help="Of the topic that is made.")] = 1,
+    batch_size: Annotated[
+        int, typer.Option("--batch-size", help="Size in bytes at which a record batch is sent.")
+    ] = 131_072,
+    partitions: Annotated[int, typer.Option("--partitions", help="Number of partitions of the temporary topic.")] = 1,
     replication_factor: Annotated[
-        int | None, typer.Option("--replication-factor", help="Of the topic that is made.")
+        int | None, typer.Option("--replication-factor", help="Replication factor of the temporary topic.")
     ] = None,
-    keep: Annotated[bool, typer.Option("--keep", help="Do not delete the topic that was made.")] = False,
+    keep: Annotated[bool, typer.Option("--keep", help="Keep the temporary topic after the measurement.")] = False,
     yes: Yes = False,
 ) -> View:
-    """Measure throughput of writing and reading, and the latency of acknowledgements.
+    """Measure produce and consume throughput, and acknowledgement latency.
 
-    A topic is made for it and deleted afterwards; one that exists is written to after a confirmation. One process
-    sends, so the result is the limit of a client, not of the cluster. Replaces kafka-producer-perf-test and
-    kafka-consumer-perf-test.
+    By default the command creates a temporary topic and deletes it afterwards. Producing to an existing topic needs
+    confirmation. A single process sends the records, so the result is the limit of one client, not of the cluster.
+    Replaces kafka-producer-perf-test and kafka-consumer-perf-test.
 
     \b
     Example:
@@ -153,7 +163,10 @@ def perf_command(
 
 def _check(mode: Mode, topic: str | None, numbers: tuple[float | None, ...]) -> None:
     if mode is Mode.CONSUME and topic is None:
-        raise UsageError("there is nothing to read", "name a topic with --topic, or measure both")
+        raise UsageError(
+            "measuring only consuming needs an existing topic",
+            "name a topic with --topic, or run `logctl record perf both`",
+        )
     flags = ("-n", "--size", "--rate", "--batch-size", "--partitions")
     for flag, number in zip(flags, numbers, strict=True):
         if number is not None and number <= 0 and not (flag == "--rate" and number == -1):

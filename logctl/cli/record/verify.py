@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 class FoundFinding(TypedDict):
     offset: int
     problem: Annotated[str, "one word: checksum, gap, duplicate, ..."]
-    wrong: Annotated[bool, "false: worth knowing, but no fault"]
+    wrong: Annotated[bool, "true for an error, false for an informational finding"]
     message: str
 
 
@@ -42,33 +42,33 @@ class VerifiedPartition(TypedDict):
     start: Annotated[int, "the first offset that was read"]
     end: Annotated[int, "the offset after the last that was read"]
     batches: int
-    records: Annotated[int, "without those of control batches"]
+    records: Annotated[int, "number of records, excluding control records"]
     size_bytes: int
     compression: Annotated[dict[str, int], "batches by codec"]
-    producers: Annotated[int, "idempotent and transactional producers met"]
+    producers: Annotated[int, "number of idempotent and transactional producers seen"]
     committed: Annotated[int, "transactions whose commit marker was read"]
     aborted: Annotated[int, "transactions whose abort marker was read"]
-    open: Annotated[int, "transactions without a marker at the end of what was read"]
+    open: Annotated[int, "transactions without a commit or abort marker in the range read"]
     missing: Annotated[int, "offsets without a record: compacted away, or lost if there is a finding"]
-    out_of_order: Annotated[int, "records that are older than one before them; no fault"]
-    wrong: Annotated[int, "how many findings are faults"]
-    findings: Annotated[list[FoundFinding], "the first 100"]
+    out_of_order: Annotated[int, "records with an earlier timestamp than a preceding record; not an error"]
+    wrong: Annotated[int, "number of findings that are errors"]
+    findings: Annotated[list[FoundFinding], "the partition's first 100 findings"]
 
 
 class SentValues(TypedDict):
-    sent: Annotated[int, "values in the file"]
-    stored: Annotated[int, "of them found as often as they were sent"]
+    sent: Annotated[int, "number of values in the --sent file"]
+    stored: Annotated[int, "number of sent values that are stored exactly as often as they were sent"]
     lost: int
     duplicated: int
-    reordered: Annotated[int, "records after a later value of the file in their partition"]
-    strangers: Annotated[int, "records with a value that is not in the file"]
-    lost_lines: Annotated[list[int], "the first ten"]
-    duplicated_lines: Annotated[list[int], "the first ten"]
+    reordered: Annotated[int, "records stored in another order than in the --sent file"]
+    strangers: Annotated[int, "records whose value is not in the --sent file"]
+    lost_lines: Annotated[list[int], "the first ten affected line numbers of the --sent file"]
+    duplicated_lines: Annotated[list[int], "the first ten affected line numbers of the --sent file"]
 
 
 class VerifyDocument(TypedDict):
     cluster_id: str | None
-    sent: Annotated[SentValues | None, "what became of the values of --sent FILE"]
+    sent: Annotated[SentValues | None, "the comparison with the --sent file; null without --sent"]
 
 
 def _finding(one: FoundFinding) -> str:
@@ -103,20 +103,23 @@ VERIFIED = Listing(
 @reading(VERIFIED)
 def verify_command(
     session: Session,
-    topics: Annotated[list[str] | None, typer.Argument(metavar="TOPIC...", help="What to read.")] = None,
+    topics: Annotated[list[str] | None, typer.Argument(metavar="TOPIC...", help="The topics to verify.")] = None,
     named: Annotated[str | None, typer.Option("--topic", hidden=True)] = None,
     partitions: Partitions = None,
     start: Start = "beginning",
     stop: Stop = None,
     sent: Annotated[
-        str | None, typer.Option("--sent", metavar="FILE", help="Look for the value on each of its lines as well.")
+        str | None,
+        typer.Option(
+            "--sent", metavar="FILE", help="Also check that each line of this file is stored as a record value."
+        ),
     ] = None,
 ) -> View:
-    """Read topics and check what can be checked: checksums, offsets, sequences, transactions, compression.
+    """Read topics and check their checksums, offsets, sequence numbers, transactions and compression.
 
-    What the leaders hand out is read; other replicas are not looked at. Findings go to stderr with their offsets, and
-    into -o json; the exit code is 1 when something is wrong. With --sent, values that were lost, doubled or put out of
-    order are counted. Replaces the checks of kafka-verifiable-consumer.
+    Only leader replicas are read. Findings are printed to stderr with their offsets, and included in -o json. Exits
+    with 1 if an error is found. With --sent, lost, duplicated and reordered values are counted. Replaces the checks of
+    kafka-verifiable-consumer.
 
     \b
     Example:
@@ -182,7 +185,7 @@ def _compacted(session: Session, topics: list[str]) -> dict[str, bool]:
             found[topic] = any("compact" in (one.value or "") for one in settings)
         except LogctlError as error:
             found[topic] = True
-            output.warn(f"{error.message}; gaps in {topic} are taken for compaction's")
+            output.warn(f"{error.message}; offset gaps in {topic} are assumed to come from compaction")
     return found
 
 
@@ -234,7 +237,7 @@ def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | 
             output.note(said if finding.wrong else f"note: {said}")
         more = sum(check.problems.values()) - len(check.findings)
         if more:
-            output.note(f"{topic}-{number}: and {count_text(more)} more")
+            output.note(f"{topic}-{number}: and {count_text(more)} more findings")
     if result is None:
         return
     counts: tuple[tuple[int, str, list[int]], ...] = (

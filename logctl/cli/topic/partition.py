@@ -26,7 +26,7 @@ def _with_apache_flags(
     if election_type is not None:
         kind = election_type.lower()
         if kind not in ("preferred", "unclean"):
-            raise UsageError(f"--election-type {election_type}: there are preferred and unclean")
+            raise UsageError(f"--election-type {election_type}: expected preferred or unclean")
         arguments[kind] = True
     if topic is None and partition is not None:
         raise UsageError("--partition needs --topic")

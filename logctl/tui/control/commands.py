@@ -34,7 +34,7 @@ def parsed(text: str, chosen: str | None, actions: Sequence[Action]) -> Action |
             return action
         if typed and (view := named(typed.split()[0])) is not None:
             return view, typed.partition(" ")[2].strip()
-    raise UsageError(f"{text!r} is neither a view nor an action", "press ? for the list")
+    raise UsageError(f"{text!r} is neither a view nor an action", "press ? to list the views and actions")
 
 
 def completions(text: str, actions: Sequence[Action]) -> list[Match]:

@@ -65,7 +65,7 @@ def _toggle(attribute: str, *, columns: bool = False) -> Callable[[DashboardApp]
 def _pace(factor: float) -> Callable[[DashboardApp], None]:
     def run(app: DashboardApp) -> None:
         app.collector.pace = min(64.0, max(0.25, app.collector.pace * factor))
-        app.say(f"reading at {app.collector.pace:g} times the usual interval")
+        app.say(f"refresh interval: {app.collector.pace:g} times the default")
 
     return run
 
@@ -84,7 +84,7 @@ def _copy_command(app: DashboardApp) -> None:
     if command:
         app.copy(command)
     else:
-        app.say("no command of the shell shows this")
+        app.say("this view has no equivalent shell command")
 
 
 def _details(dashboard: Dashboard, items: Sequence[Item]) -> None:
@@ -120,9 +120,9 @@ ACTIONS: Final[Sequence[Action]] = (
     Action("forward", "Forward", _app(lambda app: app.forward()), "]", hint=False),
     Action("details", "Show all fields", _details, "d|y|enter", ONE, hint=False),
     Action("down", "Next row", _table(lambda table: table.move(1)), "j|down", hint=False),
-    Action("up", "Row before", _table(lambda table: table.move(-1)), "k|up", hint=False),
+    Action("up", "Previous row", _table(lambda table: table.move(-1)), "k|up", hint=False),
     Action("page-down", "Next page", _table(lambda table: table.move(table.lines)), "pagedown|ctrl+f", hint=False),
-    Action("page-up", "Page before", _table(lambda table: table.move(-table.lines)), "pageup|ctrl+u", hint=False),
+    Action("page-up", "Previous page", _table(lambda table: table.move(-table.lines)), "pageup|ctrl+u", hint=False),
     Action("first", "First row", _table(lambda table: table.go_to(0)), "g|home", hint=False),
     Action("last", "Last row", _table(lambda table: table.go_to(len(table.shown))), "G|end", hint=False),
     Action("mark", "Mark the row", _table(_mark), "space", hint=False),
@@ -135,17 +135,17 @@ ACTIONS: Final[Sequence[Action]] = (
     ),
     Action("unmark", "Unmark all", _table(lambda table: table.unmark()), "U", hint=False),
     Action("sort-next", "Sort by the next column", _table(_sort(1)), ">", hint=False),
-    Action("sort-before", "Sort by the column before", _table(_sort(-1)), "<", hint=False),
-    Action("sort-flip", "Sort in the other direction", _table(_flip), "o", hint=False),
+    Action("sort-before", "Sort by the previous column", _table(_sort(-1)), "<", hint=False),
+    Action("sort-flip", "Reverse the sort order", _table(_flip), "o", hint=False),
     Action("faults", "Only rows with faults", _app(_toggle("faults_only")), "z", hint=False),
-    Action("internal", "The cluster's own topics and groups too", _app(_toggle("internal")), "i", hint=False),
-    Action("wide", "All columns", _app(_toggle("wide", columns=True)), "w", hint=False),
-    Action("refresh", "Read now", _app(lambda app: app.collector.read_now()), "r", hint=False),
-    Action("freeze", "Stop reading, or go on", _app(_freeze), "p", hint=False),
-    Action("slower", "Read half as often", _app(_pace(2)), "-", hint=False),
-    Action("faster", "Read twice as often", _app(_pace(0.5)), "+", hint=False),
-    Action("copy", "Copy the names", _copy_name, "c", ONE, hint=False),
-    Action("copy-command", "Copy the shell command for this", _app(_copy_command), "C", hint=False),
+    Action("internal", "Show or hide internal topics and groups", _app(_toggle("internal")), "i", hint=False),
+    Action("wide", "Show or hide extra columns", _app(_toggle("wide", columns=True)), "w", hint=False),
+    Action("refresh", "Refresh now", _app(lambda app: app.collector.read_now()), "r", hint=False),
+    Action("freeze", "Pause or resume refreshing", _app(_freeze), "p", hint=False),
+    Action("slower", "Refresh half as often", _app(_pace(2)), "-", hint=False),
+    Action("faster", "Refresh twice as often", _app(_pace(0.5)), "+", hint=False),
+    Action("copy", "Copy the selected names", _copy_name, "c", ONE, hint=False),
+    Action("copy-command", "Copy this view's shell command", _app(_copy_command), "C", hint=False),
     Action("help", "Keys and commands", _app(lambda app: app.open("help")), "?", hint=False),
     Action("quit", "Quit", _app(lambda app: app.call_later(app.action_quit)), "Q|ctrl+q", hint=False),
 )

@@ -187,7 +187,7 @@ class Job:
         elif isinstance(event, Progressed):
             self.progress = progress_text(event)
         elif isinstance(event, Waiting):
-            self.progress = f"{event.total - event.unseen} of {event.total} seen in the cluster"
+            self.progress = f"{event.total - event.unseen} of {event.total} changes visible in the cluster"
         elif isinstance(event, GateClosed):
             self._say(f"waiting to {event.step.sentence}: {'; '.join(event.sentences)}")
         elif isinstance(event, ItemFailed):
@@ -197,7 +197,7 @@ class Job:
         elif isinstance(event, Unjournalled):
             self._say(f"warning: {event.sentence}")
         elif isinstance(event, Unwritten):
-            self._say(f"warning: all is done, but {event.error.message}")
+            self._say(f"warning: all steps are done, but {event.error.message}")
         self._changed(self)
 
     def _say(self, sentence: str) -> None:

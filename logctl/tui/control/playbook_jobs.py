@@ -79,7 +79,7 @@ class PlaybookJobRun:
         self.plan: Plan = self._whole
         if not self.plan.steps:
             steps = tuple(Step("playbook", one.title, {}) for one in planned.steps if one.state != TOLD)
-            self.plan = self.plan._replace(steps=steps or (Step("playbook", "write its report", {}),))
+            self.plan = self.plan._replace(steps=steps or (Step("playbook", "print the playbook's report", {}),))
         self.plan = self.plan._replace(warnings=planned.warnings)
 
     def rehearse(self) -> None:

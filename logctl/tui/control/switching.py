@@ -37,7 +37,7 @@ def switch(app: DashboardApp, context: str) -> None:
 
 def _say_slow(app: DashboardApp, context: str) -> None:
     if app.wanted_context == context:
-        app.say(f"{context} does not answer yet; it will be shown when it does", error=True)
+        app.say(f"{context} does not answer yet; the dashboard switches once it connects", error=True)
 
 
 def _reach(app: DashboardApp, context: str) -> None:
@@ -85,7 +85,7 @@ def _ask(app: DashboardApp, purpose: str) -> str:
     app.call_later(show)
     done.wait()
     if typed[0] is None:
-        raise Cancelled("cancelled: the cluster stays")
+        raise Cancelled("cancelled: the context was not switched")
     return typed[0]
 
 
@@ -100,7 +100,7 @@ class SecretScreen(Dialog[str | None]):
         with Vertical(classes="dialog"):
             yield Static(neutral(self._purpose), classes="title", markup=False)
             yield Input(password=True, compact=True)
-            yield Static("enter go on   escape cancel", classes="keys", markup=False)
+            yield Static("enter continue   escape cancel", classes="keys", markup=False)
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         event.stop()

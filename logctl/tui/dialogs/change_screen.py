@@ -273,7 +273,7 @@ class JobScreen(Dialog[None]):
         elif event.value == self._name_to_type:
             self.job.go(event.value)
         else:
-            self.query_one(".problem", Static).update("that is not the name")
+            self.query_one(".problem", Static).update("the typed name does not match")
             return
         event.input.value = ""
 
@@ -311,7 +311,7 @@ def undo(dashboard: DashboardApp, plan_id: str) -> None:
     record = read_history(Journal()).find(plan_id)
     record.refuse_unsettled("undone")
     if not has_way_back(record.plan()):
-        raise Declined(f"{plan_id} cannot be undone: nothing that it did has a way back")
+        raise Declined(f"{plan_id} cannot be undone: none of its steps is reversible")
     command = dashboard.shell_command(f"logctl audit undo {plan_id}")
     dashboard.start_job(
         f"undo {plan_id}",
@@ -337,8 +337,6 @@ def resume(dashboard: DashboardApp, plan_id: str) -> None:
         return run
 
     dashboard.start_job(f"resume {plan_id}", command, make)
-
-
 
 
 def _label(field: ChangeArgument) -> str:

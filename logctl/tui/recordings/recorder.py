@@ -97,6 +97,8 @@ def _create(path: Path) -> int:
     try:
         return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
     except FileExistsError:
-        raise UsageError(f"{path} is there already", "name a new file: a recording replaces nothing") from None
+        raise UsageError(
+            f"{path} already exists", "choose a new file name: a recording never overwrites a file"
+        ) from None
     except OSError as error:
-        raise UsageError(f"the recording {path} cannot be made: {error.strerror}") from None
+        raise UsageError(f"the recording {path} cannot be created: {error.strerror}") from None

@@ -185,9 +185,9 @@ def load(path: Path) -> ClusterRecording:
     readings = {name: source for name, source in readings.items() if len(source)}
     damage = damage or texts.damage
     if not readings:
-        raise UsageError(f"the recording {path} holds no reading", damage)
+        raise UsageError(f"the recording {path} contains no data", damage)
     if damage:
-        damage = f"{damage}: nothing is known after {time_text(int(last_s * 1000))}"
+        damage = f"{damage}: no data after {time_text(int(last_s * 1000))}"
     return ClusterRecording(cluster, began_s, last_s, readings, damage)
 
 
@@ -199,11 +199,11 @@ def _checked_header(path: Path, line: bytes) -> str:
     except (ValueError, KeyError, TypeError, RecursionError):
         is_ours = False
     if not is_ours:
-        raise UsageError(f"{path} is not a recording", "`logctl observe --record FILE` and `logctl dash` make them")
+        raise UsageError(f"{path} is not a recording", "create a recording with `logctl observe --record FILE`")
     if version > VERSION:
         raise UsageError(
             f"{path} has version {version} of the format, and this logctl reads versions up to {VERSION}",
-            "use the logctl that recorded it, or a newer one",
+            "upgrade logctl to replay this recording",
         )
     return cluster
 

@@ -124,7 +124,11 @@ def _step(seconds: float) -> Callable[[Dashboard, Sequence[Item]], None]:
 def _finding(step: int) -> Callable[[Dashboard, Sequence[Item]], None]:
     def act(app: ReplayApp) -> None:
         found = app.player.go_to_finding(step)
-        app.say(found.sentence if found is not None else f"no finding {'after' if step > 0 else 'before'} this")
+        app.say(
+            found.sentence
+            if found is not None
+            else f"no {'later' if step > 0 else 'earlier'} health finding in the recording"
+        )
 
     return _replay(act)
 
@@ -140,11 +144,11 @@ def _tenth(number: int) -> Action:
 ACTIONS: Final = (
     Action("replay.play", "Play, pause", _replay(lambda app: app.player.play(not app.player.playing)), "p"),
     Action("replay.next-finding", "Next finding", _finding(1), "f"),
-    Action("replay.finding-before", "Finding before", _finding(-1), "F", hint=False),
+    Action("replay.finding-before", "Previous finding", _finding(-1), "F", hint=False),
     Action("replay.back", "Back 10 s", _step(-_STEP_S), "left|,"),
-    Action("replay.on", "On 10 s", _step(_STEP_S), "right|."),
+    Action("replay.on", "Forward 10 s", _step(_STEP_S), "right|."),
     Action("replay.far-back", "Back 5 min", _step(-_LONG_STEP_S), "{", hint=False),
-    Action("replay.far-on", "On 5 min", _step(_LONG_STEP_S), "}", hint=False),
+    Action("replay.far-on", "Forward 5 min", _step(_LONG_STEP_S), "}", hint=False),
     Action("replay.faster", "Faster", _replay(lambda app: app.player.change_speed(1)), "+"),
     Action("replay.slower", "Slower", _replay(lambda app: app.player.change_speed(-1)), "-"),
     *(_tenth(number) for number in range(10)),

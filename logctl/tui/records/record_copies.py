@@ -28,7 +28,9 @@ def json_lines(topic: str, records: Iterable[BrowsedRecord]) -> str:
     """For the clipboard. Raises UsageError for records that are too large for it."""
     chosen = list(records)
     if any(one.is_cut for one in chosen) or sum(one.size_bytes for one in chosen) > COPIED_BYTES_MAX:
-        raise UsageError("this is too large for the clipboard", "e exports records to a file")
+        raise UsageError(
+            "the selected records are too large for the clipboard", "press e to export the records to a file"
+        )
     return b"".join(as_json(topic, one.partition, one.record) for one in chosen).decode()
 
 
@@ -82,7 +84,7 @@ class CopyTarget:
         self.topic, colon, number = text.strip().partition(":")
         check_name(self.topic)
         if colon and not (number.isascii() and number.isdigit()):
-            raise UsageError(f"{number!r} is not the number of a partition", "write TOPIC or TOPIC:PARTITION")
+            raise UsageError(f"{number!r} is not a partition number", "write TOPIC or TOPIC:PARTITION")
         self.partition = int(number) if colon else None
 
 
@@ -100,7 +102,7 @@ class CopyRun(ChangeRun):
         self._record = read_record(scan, one.partition, one.record.offset)
         self._target = target
         if masked is not None and masked(self._record.record) != self._record.record:
-            raise Declined("a masking rule covers a part of this record, which a copy would show")
+            raise Declined("the record cannot be copied: the copy would reveal masked data")
 
     def rehearse(self) -> None:
         """See that the topic exists. Raises OperationFailed."""

@@ -59,7 +59,7 @@ class RecordScreen(Dialog[None]):
             yield Static(classes="title", markup=False)
             yield LongText()
             yield Static(classes="command", markup=False)
-            keys = "n next   b before   tab key or value   c copy value   escape back"
+            keys = "n next   b previous   tab key or value   c copy value   escape back"
             yield Static(keys, classes="keys", markup=False)
 
     def on_mount(self) -> None:

@@ -151,7 +151,7 @@ def progress_text(browsing: TopicBrowsing) -> str:
     """What is done, how far it is, and what can be done about it."""
     page, done = browsing.page, browsing.page.progress
     if browsing.error is not None:
-        said = [browsing.error.message, browsing.error.hint, "r reads again"]
+        said = [browsing.error.message, browsing.error.hint, "press r to retry"]
         return neutral("; ".join(filter(None, said)))
     parts = []
     if browsing.search_text:
@@ -174,7 +174,7 @@ def progress_text(browsing: TopicBrowsing) -> str:
 def _where(browsing: TopicBrowsing) -> str:
     page = browsing.page
     if not page.records and not browsing.search_text:
-        return "there are no records here"
+        return "no records in this range"
     if page.is_first and page.is_last:
         return "all records"
     if page.is_last:

@@ -69,7 +69,10 @@ def _revoke(dashboard: Dashboard, items: Sequence[Item]) -> None:
     for item in dashboard.store.items(ACLS.name):
         rule = Rule(*(item[field] for field in Rule._fields))
         if item["name"] not in chosen and operation.wanted.matches(rule):
-            raise UsageError(f"these cannot be revoked together: that would mean {rule} too", "revoke them one by one")
+            raise UsageError(
+                f"the marked ACLs cannot be revoked together: that would also revoke {rule}",
+                "revoke the ACLs one at a time",
+            )
     dashboard.change(change, arguments)
 
 
@@ -105,19 +108,19 @@ class AclsView(OptionalView):
             "n",
             takes=0,
         ),
-        changes("acls.grant-like", "Grant one like this", ("acl", "grant"), _like, "K", ONE),
+        changes("acls.grant-like", "Grant a similar ACL", ("acl", "grant"), _like, "K", ONE),
         Action("acls.explain", "Explain", _explain, "e", ONE),
         Action("acls.revoke", "Revoke", _revoke, "ctrl+d", SOME, ("acl", "revoke")),
         changes(
             "acls.consumer",
-            "Grant what a consumer needs",
+            "Grant consumer ACLs",
             ("acl", "preset consumer"),
             lambda items: dict.fromkeys(("principal", "topic", "group")),
             takes=0,
         ),
         changes(
             "acls.producer",
-            "Grant what a producer needs",
+            "Grant producer ACLs",
             ("acl", "preset producer"),
             lambda items: dict.fromkeys(("principal", "topic")),
             takes=0,

@@ -40,7 +40,7 @@ def _show(dashboard: Dashboard, items: Sequence[Item]) -> None:
     lines = []
     for step in plan["steps"]:
         lines.append(f"step {step['step']}, {step['state']}: {step['sentence']}")
-        lines.append(f"    undo: {step['undo'] or 'there is no way back'}")
+        lines.append(f"    undo: {step['undo'] or 'this step cannot be undone'}")
         lines += [f"    error: {error}" for error in step["errors"]]
     dashboard.show(plan["title"], [*lines, "", *plan_text(plan, text_table).splitlines()])
 

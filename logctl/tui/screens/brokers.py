@@ -147,7 +147,7 @@ class Brokers(ResourceView):
         ),
         changes(
             "brokers.unregister",
-            "Unregister a broker that is gone",
+            "Unregister a stopped broker",
             ("node", "decommission"),
             _node(),
             "u",

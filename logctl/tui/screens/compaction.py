@@ -122,7 +122,7 @@ class Compaction(ResourceView):
         opens("compaction.configs", "Settings", "configs", "s"),
         opens("compaction.messages", "Messages", "messages", "m"),
         changes("compaction.trigger", "Compact now", ("compact", "trigger"), names("topics"), "c"),
-        changes("compaction.change", "Change cleaning", ("config", "set"), _to_change, "e"),
+        changes("compaction.change", "Edit settings", ("config", "set"), _to_change, "e"),
     )
 
     def sources(self) -> Sequence[PolledSource]:

@@ -74,14 +74,14 @@ class ConfigsView(ReadView):
         changes("configs.set", "Edit", ("config", "set"), _edit, "e|enter"),
         changes(
             "configs.unset",
-            "Back to the default",
+            "Reset to default",
             ("config", "unset"),
             lambda items: {**_whose(items[0]), "settings": [item["name"] for item in items]},
             "ctrl+d",
         ),
         changes(
             "configs.new",
-            "Set another",
+            "Add a setting",
             ("config", "set"),
             lambda items: {"settings": None, **_whose(items[0])},
             "n",

@@ -44,7 +44,9 @@ def _read(session: Session, visible: Sequence[str]) -> ReadItems:
     for name, item in seen.items():
         coordinator = item["coordinator"]
         if name not in items and (str(coordinator) in silent or coordinator not in session.cluster.brokers):
-            trouble = silent.get(str(coordinator), f"its coordinator, broker {coordinator}, is not in the cluster")
+            trouble = silent.get(
+                str(coordinator), f"the group's coordinator, broker {coordinator}, is not in the cluster"
+            )
             items[name] = {**item, "state": None, "trouble": trouble}
     seen.clear()
     seen.update(items)
@@ -79,7 +81,7 @@ class GroupsView(ResourceView):
         ),
         changes(
             "groups.delete-offsets",
-            "Forget a topic",
+            "Delete offsets",
             ("group", "delete-offsets"),
             lambda items: {"group": items[0]["name"], "topic": None},
             "f",

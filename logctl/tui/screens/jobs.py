@@ -39,7 +39,7 @@ def _stop(dashboard: Dashboard, items: Sequence[Item]) -> None:
     for job in running:
         job.cancel()
     if not running:
-        dashboard.say("it has ended already")
+        dashboard.say("the selected jobs have already ended")
 
 
 class JobsView(ResourceView):

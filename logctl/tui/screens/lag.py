@@ -46,7 +46,7 @@ class LagView(ReadView):
         changes("lag.reset", "Reset offsets", ("group", "reset"), _reset, "R"),
         changes(
             "lag.delete-offsets",
-            "Forget these partitions",
+            "Delete offsets",
             ("group", "delete-offsets"),
             lambda items: {"group": items[0]["group"], "topic": _places(items)},
             "ctrl+d",
@@ -86,7 +86,7 @@ class LagView(ReadView):
         return bool(behind_style(item))
 
     def notice(self) -> str:
-        return "the group has no offsets and reads nothing"
+        return "the group has no committed offsets and no assigned partitions"
 
 
 VIEW = LagView

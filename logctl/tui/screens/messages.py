@@ -39,7 +39,7 @@ def _browsing(dashboard: Dashboard) -> TopicBrowsing:
     """Raises UsageError where nothing is browsed."""
     found = cast("Messages", dashboard.view).browsing
     if found is None:
-        raise UsageError("no topic is read here")
+        raise UsageError("no topic is open in this view")
     return found
 
 
@@ -65,7 +65,7 @@ def _seek(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 def _older(browsing: TopicBrowsing) -> None:
     if browsing.page.held and browsing.page.is_first:
-        raise UsageError("nothing lies before these records")
+        raise UsageError("there are no older records")
     browsing.older()
 
 
@@ -109,7 +109,9 @@ def _copy(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.records.record_copies import json_lines
 
     cast("DashboardApp", dashboard).copy_to_clipboard(json_lines(_browsing(dashboard).topic, _records(items)))
-    dashboard.say(f"copied {len(items)} as JSON lines" if len(items) > 1 else f"copied {items[0]['name']} as JSON")
+    dashboard.say(
+        f"copied {len(items)} records as JSON lines" if len(items) > 1 else f"copied {items[0]['name']} as JSON"
+    )
 
 
 def _export(dashboard: Dashboard, items: Sequence[Item]) -> None:
@@ -129,7 +131,7 @@ def _export(dashboard: Dashboard, items: Sequence[Item]) -> None:
         _in_thread(app, lambda: _exported(path, browsing.topic, records, whole, is_confirmed))
         return ""
 
-    lines = ["The file gets a JSON line for each record, as `logctl record produce --json` reads them."]
+    lines = ["Writes one JSON line per record, in the format of `logctl record produce --json`."]
     title = f"Export {len(records):,} {'marked' if table.marks else 'shown'} records"
     app.push_screen(AskScreen(title, lines, take, text=f"{browsing.topic}.jsonl"))
 
@@ -176,7 +178,7 @@ def _produce(dashboard: Dashboard, items: Sequence[Item]) -> None:
         app.call_later(app.start_job, "copy a record", command, make)  # once this dialog is closed
         return ""
 
-    lines = ["TOPIC, where the key decides on the partition, or TOPIC:PARTITION"]
+    lines = ["Enter TOPIC to partition by key, or TOPIC:PARTITION."]
     title = f"Write a copy of {browsing.topic} {items[0]['name']} to"
     app.push_screen(AskScreen(title, lines, take, CopyTarget, browsing.topic))
 
@@ -200,8 +202,8 @@ class Messages(ResourceView):
         Action("messages.copy", "Copy as JSON", _copy, "c", SOME),
         Action("messages.produce", "Copy to a topic", _produce, "P", ONE, changes=("record", "produce")),
         Action("messages.stop", "Stop reading", _on_browsing(lambda browsing: browsing.stop()), "x", hint=False),
-        Action("messages.again", "Read again", _on_browsing(lambda browsing: browsing.again()), "r", hint=False),
-        Action("messages.search-help", "What a search can be", _search_help, "H", hint=False),
+        Action("messages.again", "Reload records", _on_browsing(lambda browsing: browsing.again()), "r", hint=False),
+        Action("messages.search-help", "Search syntax", _search_help, "H", hint=False),
     )
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
@@ -209,7 +211,7 @@ class Messages(ResourceView):
         self.topic, colon, number = argument.partition(":")
         check_name(self.topic)
         if colon and not (number.isascii() and number.isdigit()):
-            raise UsageError(f"{number!r} is not the number of a partition", "write messages TOPIC:PARTITION")
+            raise UsageError(f"{number!r} is not a partition number", "type :messages TOPIC:PARTITION")
         self.partition = int(number) if colon else None
         self.position = "end"
         self.browsing: TopicBrowsing | None = None

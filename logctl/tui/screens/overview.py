@@ -31,7 +31,7 @@ _STYLES: Final = {
 }  # fmt: skip
 
 _VERDICTS: Final = {
-    "stopped": "no member reads it", "stalled": "the position stands still", "rewinding": "the position went back"
+    "stopped": "no active consumer", "stalled": "offsets are not advancing", "rewinding": "offsets moved backwards"
 }  # fmt: skip
 
 _VIEWS: Final[Mapping[str, str]] = {
@@ -100,7 +100,7 @@ class Overview(ResourceView):
         for one in behind[:_GROUPS_SHOWN]:
             yield _row("group", one["verdict"], one["name"], _lag_sentence(one), "group", one["name"], one)
         if len(behind) > _GROUPS_SHOWN:
-            more = f"{len(behind) - _GROUPS_SHOWN} more are behind"
+            more = f"{len(behind) - _GROUPS_SHOWN} more groups are behind"
             yield _row("group", None, "others", more, "groups", "", {"name": "*others"})
         elif groups and not behind:
             yield _row(

@@ -82,14 +82,17 @@ HANGING: Final = PolledSource("hanging transactions", 60.0, _hanging)
 def _to_abort(items: Sequence[Item]) -> Mapping[str, Any]:
     [item] = items[:1]
     if item["state"] != HANGS:
-        raise UsageError(f"the coordinator of {item['name']} will end it", "ctrl+d ends it now")
+        raise UsageError(
+            f"transaction {item['name']} is not hanging: its coordinator still tracks it",
+            "press ctrl+d to terminate the transaction",
+        )
     return {"topic": item["topic"], "partition": item["partition"], "start_offset": item["start_offset"]}
 
 
 def _to_terminate(items: Sequence[Item]) -> Mapping[str, Any]:
     [item] = items[:1]
     if item["state"] == HANGS:
-        raise UsageError("no coordinator will end this transaction", "A aborts it")
+        raise UsageError("a hanging transaction has no coordinator to terminate it", "press A to abort the transaction")
     return {"transactional_id": item["name"]}
 
 
@@ -107,7 +110,7 @@ class Transactions(ResourceView):
     title = "Transactions"
     actions = (
         changes("transactions.terminate", "End", ("txn", "terminate"), _to_terminate, "ctrl+d", ONE),
-        changes("transactions.abort", "Abort a hanging one", ("txn", "abort"), _to_abort, "A", ONE),
+        changes("transactions.abort", "Abort hanging transaction", ("txn", "abort"), _to_abort, "A", ONE),
     )
 
     def sources(self) -> Sequence[PolledSource]:
@@ -138,7 +141,7 @@ class Transactions(ResourceView):
     def notice(self) -> str:
         if self.store.fact(TRANSACTIONS.name, "offered") is False:
             return "this cluster does not offer transactions"
-        return "no producer has used transactions here"
+        return "the cluster has no transactional ids"
 
     def command(self) -> str:
         return "logctl txn list"

@@ -75,7 +75,7 @@ class OverviewBody(Vertical):
     def _rate(self) -> Text:
         rate, trend = (self._store.fact(PRODUCE_RATE.name, name) for name in ("records_per_s", "trend"))
         if rate is None:
-            return Text("produce rate: known after the second read", "dim")
+            return Text("produce rate: waiting for the second sample", "dim")
         about = "about " if self._store.fact(PRODUCE_RATE.name, "partial") else ""
         text = Text.assemble("produced ", (f"{about}{rate_count_text(round(rate, 1), 'records')}", "bold"), "  ")
         most = f"  at most {rate_count_text(max(trend, default=0.0))}"

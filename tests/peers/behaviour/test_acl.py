@@ -208,7 +208,7 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         ),
         (("grant", "--principal", "User:a", "--host", "10.0.0.*", "--topic", "t"), "10.0.0.* is not an IP address"),
         (("revoke",), "neither a principal nor a resource was named"),
-        (("revoke", "--principal", "User:a", "--deny-principal", "User:b"), "one after the other"),
+        (("revoke", "--principal", "User:a", "--deny-principal", "User:b"), "revoked in one command"),
         (("list", "--pattern", "glob"), "'glob' is not a valid pattern type"),
         (("list", "--permission", "maybe"), "'maybe' is not a valid permission"),
         (("preset", "consumer", "--principal", "User:a", "--topic", "t"), "no group was named"),

@@ -51,7 +51,7 @@ def test_a_check_that_there_is_not_is_refused_before_anything_is_asked(logctl: L
     refused = logctl("cluster", "health", "moonshine", code=2)
     assert "there is no health check 'moonshine'" in refused.err
     assert "offline-partitions" in refused.err
-    assert "it is a percentage" in logctl("cluster", "health", "--full", "0", code=2).err
+    assert "expected a percentage" in logctl("cluster", "health", "--full", "0", code=2).err
 
 
 def test_the_quorum_is_what_apache_s_script_says(

@@ -57,4 +57,4 @@ def test_what_is_not_there_is_told(logctl: Logctl, topic: str) -> None:
     partly = logctl("logdir", "describe", "--topic", topic, "--topic", f"{topic}x", "-o", "json", code=4)
     assert partly.json["replicas"] != []
     assert "no topic matches no-such-*" in logctl("logdir", "describe", "--topic", "no-such-*", code=1).err
-    assert "broker ids joined by ','" in logctl("logdir", "describe", "--broker-list", "x", code=2).err
+    assert "comma-separated broker ids" in logctl("logdir", "describe", "--broker-list", "x", code=2).err

@@ -39,7 +39,7 @@ def complaints(one: Command, env: dict[str, str]) -> Iterator[tuple[list[str], s
         said = [*one.path.split()[1:], *words, *(["--dry-run"] if one.changes else [])]
         done = run_command(*said, env=env)
         ended_well = done.code == 0 or "error: " in done.err or one.path == "logctl cluster health"
-        if not ended_well or done.code not in range(10) or "did not expect" in done.err:
+        if not ended_well or done.code not in range(10) or "unexpected internal error" in done.err:
             yield said, done.err
         if "\x1b" in done.out + done.err:
             yield said, "an escape sequence"

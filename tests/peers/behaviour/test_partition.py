@@ -65,9 +65,9 @@ def test_what_cannot_be_meant_is_refused(logctl: Logctl, topic: str) -> None:
         "partition", "elect", "--preferred", "nowhere-at-all", code=1
     ).err
     assert "has no partition 9" in logctl("partition", "elect", "--preferred", f"{topic}:9", code=1).err
-    assert "say which election" in logctl("partition", "elect", topic, code=2).err
-    assert "say which partitions" in logctl("partition", "elect", "--unclean", code=2).err
-    assert "say which election" in logctl("partition", "elect", "--unclean", "--preferred", topic, code=2).err
+    assert "choose one election type" in logctl("partition", "elect", topic, code=2).err
+    assert "select the partitions" in logctl("partition", "elect", "--unclean", code=2).err
+    assert "choose one election type" in logctl("partition", "elect", "--unclean", "--preferred", topic, code=2).err
 
 
 # -- the cluster of three ----------------------------------------------------------------------------------------------

@@ -213,7 +213,7 @@ def test_offsets_are_those_that_apache_finds(
     assert "'soon' is not a time" in logctl("record", "offsets", topic, "--time", "soon", code=2).err
     unknown = logctl("record", "offsets", f"{topic}x", code=1)
     assert f"did you mean {topic}" in unknown.err
-    assert "none of these topics has partition 7" in logctl("record", "offsets", topic, "-p", "7", code=2).err
+    assert "no selected topic has partition 7" in logctl("record", "offsets", topic, "-p", "7", code=2).err
 
 
 # -- is it sound? ----------------------------------------------------------------------------------------------------
@@ -290,7 +290,7 @@ def test_an_existing_topic_is_measured_after_a_confirmation(logctl: Logctl, topi
     logctl("record", "perf", "produce", "--topic", topic, "-n", "10", "-y", "--throughput", "1000")
     [read] = logctl("record", "perf", "consume", "--topic", topic, "-o", "json").json["phases"]
     assert read["records"] == 16
-    assert "there is nothing to read" in logctl("record", "perf", "consume", code=2).err
+    assert "needs an existing topic" in logctl("record", "perf", "consume", code=2).err
     assert "-n 0: must be more than 0" in logctl("record", "perf", "-n", "0", code=2).err
 
 
