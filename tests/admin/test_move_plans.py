@@ -79,7 +79,7 @@ def test_a_file_of_kafka_reassign_partitions_is_read() -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ({"partitions": ["a:0"]}, "say to which brokers"),
+        ({"partitions": ["a:0"]}, "no target brokers"),
         ({"to": "1"}, "no partition was named"),
         ({"partitions": ["a:0"], "to": "1;2"}, "'1;2' is not a list of broker ids"),
         ({"partitions": ["a:0"], "to": "1,1"}, "a broker is named twice: 1,1"),
@@ -193,7 +193,7 @@ def test_directories_on_one_volume_have_its_room_once():
         (DRAIN | {"pin": ["aa"]}, "topic aa does not exist"),
         (DRAIN | {"allow": ["all"]}, "unknown safety gate"),
         (DRAIN | {"throttle": "fast"}, "this is not a rate"),
-        (DRAIN | {"file": "moves.json"}, "the file says"),
+        (DRAIN | {"file": "moves.json"}, "cannot be combined with a goal"),
     ],
 )
 def test_a_goal_that_cannot_be_is_refused(arguments, message):

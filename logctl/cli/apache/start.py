@@ -85,7 +85,7 @@ def run_script(words: Sequence[str]) -> int:
         if os.environ.get("LOGCTL_DEBUG") == "1":
             raise
         hint = "repeat with LOGCTL_DEBUG=1 to get a traceback, and please report the error"
-        print(f"logctl failed in a way it did not expect: {type(error).__name__}: {error} ({hint})", file=sys.stderr)
+        print(f"unexpected internal error: {type(error).__name__}: {error} ({hint})", file=sys.stderr)
         return 1
 
 

@@ -97,7 +97,7 @@ def test_a_topic_is_compared_with_one_elsewhere(
     logctl("context", "add", "elsewhere", "-b", cluster.bootstrap)
     told = logctl("config", "diff", "--topic", topic, "--topic", other, "--to-context", "elsewhere").out
     assert told.splitlines()[1].split() == ["segment.ms", "604800000", "70000", "default", "topic"]
-    assert "not both" in logctl("config", "diff", "--topic", topic, *there, "--to-context", "x", code=2).err
+    assert "be combined" in logctl("config", "diff", "--topic", topic, *there, "--to-context", "x", code=2).err
 
 
 @pytest.fixture
