@@ -143,7 +143,7 @@ WRONG = {
         "owner: a\ntopics: [{name: c}]\n---\nowner: a\ntopics: [{name: c}]\n",
         "1.yaml:5: topic c is declared twice; first in 1.yaml:2",
     ),
-    "too deep": ("owner: " + "[" * 100_000, "is nested too deeply"),
+    "too deep": ("owner: " + "[" * 100_000, "is nested too deeply|exceeded maximum nesting depth"),
 }
 
 

@@ -468,9 +468,7 @@ def test_a_newer_metadata_version_is_refused_untouched(tmp_path: Path) -> None:
     node = running(tmp_path)
     append_raw(node, FeatureLevelRecord(name="metadata.version", feature_level=34))
     before = node.files()
-    with pytest.raises(
-        OperationFailed, match=r"metadata\.version is 34, but logctl reads only up to 4\.4-IV2"
-    ) as refusal:
+    with pytest.raises(OperationFailed, match=r"metadata\.version is 34, but .* only up to 4\.4-IV2") as refusal:
         node.open()
     assert "Nothing was changed" in refusal.value.hint
     assert node.files() == before

@@ -113,12 +113,12 @@ def test_a_broker_that_refuses_every_version_or_has_another_error_ends_the_conne
     header, _ = received(client.negotiate())
     put(client, answer_to(header, refusal_of({}), version=0))
     header, _ = received(client.negotiate())
-    with pytest.raises(OperationFailed, match="refused to negotiate: UNSUPPORTED_VERSION"):
+    with pytest.raises(OperationFailed, match="refused to negotiate API versions: UNSUPPORTED_VERSION"):
         put(client, answer_to(header, refusal_of({}), version=0))
 
     client = conversation()
     header, _ = received(client.negotiate())
-    with pytest.raises(OperationFailed, match="refused to negotiate: INVALID_REQUEST"):
+    with pytest.raises(OperationFailed, match="refused to negotiate API versions: INVALID_REQUEST"):
         put(client, answer_to(header, ApiVersionsResponse(error_code=errors.INVALID_REQUEST)))
 
 

@@ -203,8 +203,7 @@ class ApacheNodes:
             if waiting and timeout_s is not None and now - begun > timeout_s:
                 raise DeadlineExceeded(
                     f"timed out: {_so_far(nodes, waiting, now - begun)}",
-                    "the nodes are still starting; check them with `logctl node status`, or stop them with `logctl "
-                    "down`",
+                    "the nodes are still starting; see `logctl node status`, or stop them with `logctl down`",
                 )
             time.sleep(_POLL_S)
 

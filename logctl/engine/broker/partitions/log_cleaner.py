@@ -353,7 +353,7 @@ class LogCleaner:
         elif end_offset >= self._triggered.get(replica, _NEVER_MS):
             del self._triggered[replica]
         self._due_ms = self._all_due_ms = now_ms
-        sizes = f"{stats.before_bytes} bytes reduced to {stats.after_bytes}"
+        sizes = f"from {stats.before_bytes} to {stats.after_bytes} bytes"
         self._log_event(
             "compaction", f"{task.log.name} is compacted up to offset {end_offset}: {sizes} in {took_ms} ms"
         )
