@@ -46,7 +46,7 @@ PLAYBOOK = """
 name: first-endpoint
 description: Report the first endpoint.
 steps:
-  - tell: "found {{ endpoints[0].name }}"
+  - tell: "found ${endpoints[0].name}"
 """
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 from logctl.admin.access.acl_listing import EXPLAINED, LISTED, acl_item, explained_item
-from logctl.admin.catalogue.read_registry import read
+from logctl.admin.catalogue.read_registry import arguments_of, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -57,7 +57,7 @@ _RESOURCES: Final = ("topic", "group", "cluster", "transactional_id", "delegatio
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="--topic orders --pattern match", shares=lambda: revoke.fields_named(*_ACCESS, *_RESOURCES))
+@read(LISTED, example="--topic orders --pattern match", shares=arguments_of("acl", "revoke", *_ACCESS, *_RESOURCES))
 def list_(session: Session, *, pattern: Annotated[str, PATTERN_FILTER] = "any", **wanted: Any) -> View:
     """List the ACLs that match every option given.
 
@@ -77,7 +77,7 @@ def list_(session: Session, *, pattern: Annotated[str, PATTERN_FILTER] = "any", 
 @read(
     EXPLAINED,
     example="--principal User:alice --operation read --topic orders",
-    shares=lambda: revoke.fields_named("principal", "host", "operation", *_RESOURCES),
+    shares=arguments_of("acl", "revoke", "principal", "host", "operation", *_RESOURCES),
 )
 def explain_(session: Session, **wanted: Any) -> View:
     """Show whether a principal may perform an operation, which ACL decides, and how to change the result.

@@ -15,7 +15,7 @@ from logctl.admin.access.quota_listing import (
     explained_limit,
     quota_item,
 )
-from logctl.admin.catalogue.read_registry import read
+from logctl.admin.catalogue.read_registry import arguments_of, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -39,7 +39,7 @@ _ENTITY: Final = ("user", "client", "ip", "user_defaults", "client_defaults", "i
 # -- reads -------------------------------------------------------------------------------------------------------------
 
 
-@read(LISTED, example="--user alice", shares=lambda: set_.fields_named(*_ENTITY))
+@read(LISTED, example="--user alice", shares=arguments_of("quota", "set", *_ENTITY))
 def list_(session: Session, **entity: Any) -> View:
     """List quotas, optionally filtered by user, client id or IP address. Most limits apply per broker.
 
@@ -49,7 +49,7 @@ def list_(session: Session, **entity: Any) -> View:
     return LISTED.view(items)
 
 
-@read(DESCRIBED, example="--user alice -o wide", shares=lambda: set_.fields_named(*_ENTITY))
+@read(DESCRIBED, example="--user alice -o wide", shares=arguments_of("quota", "set", *_ENTITY))
 def describe(session: Session, **entity: Any) -> View:
     """Show each limit of a quota, with what the limit measures and whether it applies per broker.
 

@@ -22,7 +22,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from logctl.admin.changes.arguments import ChangeArgument, fields_of
-from logctl.admin.changes.registry import CatalogueEntry, entries_of, nouns
+from logctl.admin.changes.registry import CatalogueEntry, entries_of, find, nouns
 from logctl.admin.listings.listing import Listing, View
 
 if TYPE_CHECKING:
@@ -116,6 +116,11 @@ def read(
     return lambda function: RegisteredRead(
         function, listing, example, watch, fact, shares, verb=verb, aliases=aliases, replaced_by=replaced_by
     )
+
+
+def arguments_of(noun: str, verb: str, *names: str) -> Callable[[], Iterable[ChangeArgument]]:
+    """For `shares`: these arguments of a change, with the same flags and help."""
+    return lambda: find(noun, verb).fields_named(*names)
 
 
 def find_read(name: str) -> RegisteredRead:

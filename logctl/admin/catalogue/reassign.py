@@ -15,7 +15,7 @@ from logctl.admin.catalogue.move_arguments import (
     Throttle,
     Tolerance,
 )
-from logctl.admin.catalogue.read_registry import Poll, Repeat, read
+from logctl.admin.catalogue.read_registry import Poll, Repeat, arguments_of, read
 from logctl.admin.changes.arguments import Argument
 from logctl.admin.changes.registry import change
 from logctl.admin.changes.risk import Risk
@@ -44,7 +44,9 @@ _OUTCOMES: Final[Mapping[str, ReadOutcome]] = {"done": "ok", "differs": "failed"
 
 
 @read(
-    PLANNED, example="--balance bytes --leaders --save moves.json", shares=lambda: execute.fields_named(*_GOAL, *_PACE)
+    PLANNED,
+    example="--balance bytes --leaders --save moves.json",
+    shares=arguments_of("reassign", "execute", *_GOAL, *_PACE),
 )
 def plan(
     session: Session,
@@ -61,7 +63,7 @@ def plan(
     return _report(session, arguments, save)
 
 
-@read(PLANNED, example="moves.json --throttle 50MiB", shares=lambda: execute.fields_named(*_PACE))
+@read(PLANNED, example="moves.json --throttle 50MiB", shares=arguments_of("reassign", "execute", *_PACE))
 def show(
     session: Session,
     file: Annotated[
