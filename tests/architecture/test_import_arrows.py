@@ -1,24 +1,29 @@
-"""Who may know whom: the arrows of docs/architecture.md, read from the syntax trees; nothing is imported to check."""
+"""The import rules of docs/architecture.md, checked on the syntax trees."""
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
 ROOT = Path(__file__).parents[2] / "logctl"
 
 SHARED = {"logctl", "logctl.errors", "logctl.extras", "logctl.files", "logctl.folders", "logctl.fsync", "logctl.local"}
+UNITS = {"logctl.amounts", "logctl.durations"}
 
-# A room is the longest of these prefixes that a module's name starts with. Each lists the rooms it may import.
+# A module belongs to the longest matching package. It may import that package and the listed ones, with subpackages.
 ARROWS = {
     "logctl": set(),
     "logctl.errors": set(),
     "logctl.fsync": set(),
     "logctl.extras": set(),
+    "logctl.durations": {"logctl.errors"},
+    "logctl.amounts": {"logctl.durations", "logctl.errors"},
     "logctl.folders": {"logctl.errors"},
     "logctl.local": {"logctl.errors", "logctl.folders", "logctl.security"},
     "logctl.__main__": {"logctl", "logctl.cli"},
@@ -60,85 +65,100 @@ ARROWS = {
     },
     "logctl.engine.simulation": {"logctl.engine", "logctl.wire", "logctl.errors"},
     "logctl.engine": {"logctl.wire", "logctl.security", *SHARED},
-    "logctl.client": {"logctl.admin", "logctl.wire", "logctl.security", *SHARED},
-    "logctl.admin": {"logctl.client", "logctl.wire", "logctl.security", *SHARED},
-    "logctl.cli": {"logctl.admin", "logctl.client", "logctl.tui", *SHARED},
-    "logctl.tui": {"logctl.admin", "logctl.client", "logctl.errors"},
-    # A node in somebody's test suite: it starts the engine, and tidies up between tests as any administrator would.
+    "logctl.client": {"logctl", "logctl.wire", "logctl.security", "logctl.errors", *UNITS},
+    "logctl.admin": {"logctl.client", "logctl.wire", "logctl.security", *SHARED, *UNITS},
+    "logctl.cli": {"logctl.admin", "logctl.client", "logctl.tui", *SHARED, *UNITS},
+    "logctl.tui": {"logctl.admin", "logctl.client", "logctl.errors", *UNITS},
+    # An embedded node starts the engine, and resets it between tests over the protocol.
     "logctl.embedded": {"logctl.engine", "logctl.admin", "logctl.client", "logctl.wire", *SHARED},
     "logctl.pytest_plugin": {"logctl.embedded", "logctl.errors"},
 }
 
-# Inside a room: the folders that the modules of each folder import from.
+# Inside a package: each folder, and the sibling folders that it imports.
 FOLDERS = {
     "logctl.admin": {
-        "access": {"changes", "configs", "contexts", "listings", "nodes", "topics"},
-        "balance": set(),
-        "catalogue": {
-            "access",
-            "changes",
-            "configs",
-            "contexts",
-            "groups",
-            "listings",
-            "moves",
-            "nodes",
-            "records",
-            "remote",
-            "state",
-            "topics",
-            "transactions",
-        },
-        "changes": {"configs", "contexts", "listings", "nodes", "topics"},
-        "configs": {"changes", "contexts", "listings", "topics"},
-        "contexts": {"listings"},
-        "groups": {"changes", "contexts", "listings", "records", "topics", "transactions"},
-        "listings": {"records"},
-        "moves": {"balance", "changes", "configs", "contexts", "listings", "topics"},
-        "nodes": {"balance", "changes", "configs", "contexts", "listings", "moves", "topics"},
-        "playbooks": {"catalogue", "changes", "configs", "contexts", "listings", "nodes", "remote", "topics"},
-        "records": {"topics"},
-        "remote": {"changes", "contexts", "listings"},
-        "state": {"access", "changes", "configs", "contexts", "topics"},
-        "topics": {"changes", "configs", "contexts", "listings"},
-        "transactions": {"changes", "listings", "topics"},
+        "access": "changes contexts listings nodes",
+        "balance": "",
+        "catalogue": (
+            "access changes configs contexts groups listings moves nodes records remote state topics transactions"
+        ),
+        "changes": "contexts listings",
+        "configs": "changes contexts listings",
+        "contexts": "listings",
+        "groups": "changes contexts listings records transactions",
+        "listings": "",
+        "moves": "balance changes configs contexts listings topics",
+        "nodes": "balance changes configs contexts listings moves topics",
+        "playbooks": "catalogue changes configs contexts listings nodes remote topics",
+        "records": "listings",
+        "remote": "changes contexts listings",
+        "state": "access changes configs contexts topics",
+        "topics": "changes configs contexts listings",
+        "transactions": "changes listings",
     },
     "logctl.cli": {
-        "shell": {"completion"},
-        "completion": {"shell"},
-        "local": {"shell"},
-        "node": {"local", "shell"},
-        "access": {"shell"},
-        "apache": {"local", "record", "shell"},
-        "cluster": {"shell"},
-        "config": {"shell"},
-        "group": {"shell"},
-        "record": {"shell"},
-        "topic": {"shell"},
+        "access": "shell",
+        "apache": "local record shell",
+        "cluster": "shell",
+        "completion": "shell",
+        "config": "shell",
+        "group": "shell",
+        "local": "shell",
+        "node": "local shell",
+        "record": "shell",
+        "shell": "completion",
+        "topic": "shell",
+    },
+    "logctl.engine": {
+        "apache": "config listeners network process",
+        "broker": "controller log quorum",
+        "config": "broker controller listeners network storage",
+        "controller": "",
+        "listeners": "broker config controller network",
+        "log": "",
+        "network": "broker config listeners log process storage",
+        "process": "config",
+        "quorum": "",
+        "simulation": "broker config controller log network quorum storage",
+        "storage": "broker config controller log quorum",
     },
     "logctl.engine.broker": {
-        "partitions": {"replication"},
-        "replication": {"metadata", "partitions"},
-        "metadata": set(),
-        "configs": set(),
-        "groups": {"partitions"},
-        "quotas": set(),
-        "handlers": {"configs", "groups", "metadata", "partitions", "quotas"},
+        "configs": "",
+        "groups": "partitions",
+        "handlers": "configs groups metadata partitions quotas",
+        "metadata": "",
+        "partitions": "replication",
+        "quotas": "",
+        "replication": "metadata partitions",
+    },
+    "logctl.tui": {
+        "control": "data dialogs widgets",
+        "data": "",
+        "dialogs": "control widgets",
+        "recordings": "control data",
+        "records": "data dialogs screens widgets",
+        "screens": "control data dialogs records widgets",
+        "terminal": "widgets",
+        "widgets": "data",
     },
 }
 
-# The doors to the engine: these open it inside the function that starts or prepares a node.
-DOORS_TO_THE_ENGINE = {
+# These modules may import the engine, inside the function that starts or prepares a node.
+NODE_STARTERS = {
     "logctl.cli.local.up", "logctl.cli.node.node", "logctl.cli.local.engine", "logctl.cli.local.apache_nodes",
     "logctl.cli.local.local_cluster", "logctl.cli.local.foreground", "logctl.cli.node.join",
     "logctl.cli.local.starting", "logctl.embedded", "logctl.cli.local.demo", "logctl.cli.local.demo_cluster",
     "logctl.cli.local.rehearsal",
 }  # fmt: skip
 
-# Rooms whose outcome may depend on nothing but their input: time, chance and the outside world come in as arguments.
-PURE = ("logctl.wire", "logctl.engine.log", "logctl.engine.quorum", "logctl.engine.controller", "logctl.engine.broker")
-IMPURE_MODULES = {"time", "random", "asyncio", "socket", "threading", "os", "subprocess", "secrets", "uuid", "datetime"}
-THE_ONLY_DOOR_TO_THE_DISK = "logctl.engine.log.disk"
+# These packages receive time, randomness and the disk as arguments.
+DETERMINISTIC = (
+    "logctl.wire", "logctl.engine.log", "logctl.engine.quorum", "logctl.engine.controller", "logctl.engine.broker",
+)  # fmt: skip
+NONDETERMINISTIC = {
+    "time", "random", "asyncio", "socket", "threading", "os", "subprocess", "secrets", "uuid", "datetime",
+}  # fmt: skip
+DISK_ACCESS = ("logctl.engine.log.disk", "os")
 
 
 def module_name(path: Path) -> str:
@@ -149,100 +169,112 @@ def module_name(path: Path) -> str:
 MODULES = {module_name(path): path for path in sorted(ROOT.rglob("*.py"))}
 
 
-@cache
-def imports(name: str) -> tuple[tuple[str, bool], ...]:
-    """Every module that a file imports, with whether it does so while it is itself being imported."""
-    return tuple(_found(ast.parse(MODULES[name].read_text(encoding="utf-8")), at_import=True))
+class Import(NamedTuple):
+    """`at_load`: neither inside a function nor for type checking only."""
+
+    source: str
+    target: str
+    at_load: bool
 
 
-def _found(node: ast.AST, at_import: bool) -> Iterator[tuple[str, bool]]:
+@pytest.fixture(scope="module")
+def imports() -> list[Import]:
+    return [found for name, path in MODULES.items() for found in imports_in(name, ast.parse(path.read_bytes()))]
+
+
+def imports_in(source: str, node: ast.AST, at_load: bool = True) -> Iterator[Import]:
     for child in ast.iter_child_nodes(node):
-        if isinstance(child, ast.If) and "TYPE_CHECKING" in ast.unparse(child.test):
-            yield from ((target, False) for target, _ in _found(child, at_import=False))
-        elif isinstance(child, ast.Import):
-            yield from ((alias.name, at_import) for alias in child.names)
+        if isinstance(child, ast.Import):
+            yield from (Import(source, alias.name, at_load) for alias in child.names)
         elif isinstance(child, ast.ImportFrom):
-            assert child.level == 0, "imports are absolute"
-            for alias in child.names:
-                full = f"{child.module}.{alias.name}"
-                yield (full if full in MODULES else str(child.module)), at_import
-        elif isinstance(child, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
-            yield from _found(child, at_import=False)
-        else:
-            yield from _found(child, at_import)
+            assert child.level == 0, f"{source} has a relative import"
+            names = (f"{child.module}.{alias.name}" for alias in child.names)
+            for target in {name if name in MODULES else str(child.module) for name in names}:
+                yield Import(source, target, at_load)
+        elif not isinstance(child, ast.expr):
+            is_function = isinstance(child, ast.FunctionDef | ast.AsyncFunctionDef)
+            is_for_types = isinstance(child, ast.If) and getattr(child.test, "id", "") == "TYPE_CHECKING"
+            yield from imports_in(source, child, at_load and not is_function and not is_for_types)
 
 
-def room(name: str) -> str:
-    return max((prefix for prefix in ARROWS if name == prefix or name.startswith(prefix + ".")), key=len)
+def is_within(module: str, package: str) -> bool:
+    return f"{module}.".startswith(f"{package}.")
+
+
+@cache
+def package_of(module: str) -> str:
+    return max((package for package in ARROWS if is_within(module, package)), key=len)
 
 
 def may_import(source: str, target: str) -> bool:
-    here, there = room(source), room(target)
-    if here == there or there in ARROWS[here]:
+    if source in NODE_STARTERS and is_within(target, "logctl.engine"):
         return True
-    if there.startswith("logctl.engine") and source in DOORS_TO_THE_ENGINE:
-        return True
-    # A room that may be imported may be imported in all its parts, and a shell of the engine knows the whole engine.
-    return any(there.startswith(f"{allowed}.") for allowed in (*ARROWS[here], here) if allowed != "logctl")
+    allowed = {package_of(source), *ARROWS[package_of(source)]}
+    return package_of(target) in allowed or any(is_within(target, package) for package in allowed - {"logctl"})
 
 
-@pytest.mark.parametrize("name", MODULES)
-def test_a_file_imports_only_what_its_room_may_know(name: str) -> None:
-    strangers = [target for target, _ in imports(name) if target in MODULES and not may_import(name, target)]
-    assert not strangers, f"{name} ({room(name)}) may not know {strangers}"
+def arrows_inside(package: str, imports: list[Import]) -> set[tuple[str, str]]:
+    """The imports between the folders and modules that lie directly in the package."""
+    depth = package.count(".") + 1
+    child = {module: module.split(".")[depth] for module in MODULES if module.startswith(f"{package}.")}
+    arrows = {(child[source], child[target]) for source, target, _ in imports if source in child and target in child}
+    return {(source, target) for source, target in arrows if source != target}
 
 
-def folder(name: str, room_name: str) -> str | None:
-    """The folder of a room that a module lies in; None for files of the room itself, and outside of it."""
-    inside = name.removeprefix(f"{room_name}.")
-    return inside.partition(".")[0] if inside != name and "." in inside else None
+def find_cycle(arrows: Iterable[tuple[str, str]]) -> list[str]:
+    graph = TopologicalSorter()
+    for source, target in sorted(arrows):
+        graph.add(target, source)
+    try:
+        graph.prepare()
+    except CycleError as error:
+        return error.args[1]
+    return []
 
 
-@pytest.mark.parametrize(
-    ("room_name", "here"), [(room_name, here) for room_name in FOLDERS for here in FOLDERS[room_name]]
-)
-def test_a_folder_imports_only_from_the_folders_that_it_may_know(room_name: str, here: str) -> None:
-    found = {
-        there
-        for name in MODULES
-        if folder(name, room_name) == here
-        for target, _ in imports(name)
-        if (there := folder(target, room_name)) is not None
-    }
-    assert found - {here} == FOLDERS[room_name][here], "remove an arrow that nothing needs any more"
+def test_packages_import_only_along_their_arrows(imports: list[Import]) -> None:
+    assert [
+        (source, target) for source, target, _ in imports if target in MODULES and not may_import(source, target)
+    ] == []
+
+
+def test_every_imported_module_of_logctl_exists(imports: list[Import]) -> None:
+    assert [found for found in imports if is_within(found.target, "logctl") and found.target not in MODULES] == []
 
 
 def test_every_folder_has_its_arrows() -> None:
-    for room_name, known in FOLDERS.items():
-        assert {folder(name, room_name) for name in MODULES} - {None} == set(known)
+    for package, folders in FOLDERS.items():
+        assert {path.parent.name for path in MODULES[package].parent.glob("*/*.py")} == set(folders), package
 
 
-@pytest.mark.parametrize("name", [name for name in MODULES if name.startswith(tuple(f"{one}." for one in PURE))])
-def test_a_pure_room_gets_time_chance_and_the_disk_from_outside(name: str) -> None:
-    allowed = {"os"} if name == THE_ONLY_DOOR_TO_THE_DISK else set()
-    found = {target.split(".")[0] for target, _ in imports(name)} & IMPURE_MODULES - allowed
-    assert not found, f"{name} imports {sorted(found)}"
+def test_the_arrows_between_folders_are_exactly_the_listed_ones(imports: list[Import]) -> None:
+    offenders = []
+    for package, folders in FOLDERS.items():
+        listed = {(source, target) for source, targets in folders.items() for target in targets.split()}
+        used = {arrow for arrow in arrows_inside(package, imports) if folders.keys() >= set(arrow)}
+        offenders += [f"{package}: {source} may not import {target}" for source, target in used - listed]
+        offenders += [f"{package}: remove the unused arrow {source} -> {target}" for source, target in listed - used]
+    assert offenders == []
 
 
-def test_the_engine_is_opened_only_inside_a_function() -> None:
-    for name in DOORS_TO_THE_ENGINE & MODULES.keys():
-        at_import = [target for target, early in imports(name) if early and target.startswith("logctl.engine")]
-        assert not at_import, f"{name} loads {at_import} before anybody asked for a node"
+def test_the_folders_of_admin_form_no_cycle(imports: list[Import]) -> None:
+    """Imports inside functions and for types count too."""
+    assert find_cycle(arrows_inside("logctl.admin", imports)) == []
 
 
-def test_no_module_imports_itself_in_a_circle() -> None:
-    graph = {
-        name: {target for target, at_import in imports(name) if at_import and target in MODULES and target != name}
-        for name in MODULES
+def test_modules_form_no_cycle_while_they_are_loaded(imports: list[Import]) -> None:
+    assert find_cycle((source, target) for source, target, at_load in imports if at_load and source != target) == []
+
+
+def test_deterministic_packages_import_no_clock_randomness_or_io(imports: list[Import]) -> None:
+    offenders = {
+        (source, target)
+        for source, target, _ in imports
+        if target.partition(".")[0] in NONDETERMINISTIC and any(is_within(source, package) for package in DETERMINISTIC)
     }
-    done: set[str] = set()
+    assert offenders - {DISK_ACCESS} == set()
 
-    def walk(name: str, path: tuple[str, ...]) -> None:
-        assert name not in path, " -> ".join((*path[path.index(name) :], name))
-        if name not in done:
-            for target in sorted(graph[name]):
-                walk(target, (*path, name))
-            done.add(name)
 
-    for name in graph:
-        walk(name, ())
+def test_node_starters_import_the_engine_only_inside_functions(imports: list[Import]) -> None:
+    loaded = [found for found in imports if found.at_load and found.source in NODE_STARTERS]
+    assert [found for found in loaded if is_within(found.target, "logctl.engine")] == []
