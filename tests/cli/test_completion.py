@@ -30,7 +30,7 @@ def offered(*words: str) -> list[str]:
 
 def test_words_of_commands_are_offered_with_their_help() -> None:
     assert "topic" in offered("to")
-    assert complete.answer(["topic", "cre"]).startswith("create\tCreate topics, all alike")
+    assert complete.answer(["topic", "cre"]).startswith("create\tCreate topics, and wait")
     assert offered("topic", "") == [name for name in offered("topic", "") if name != "ls"], "hidden ones are not"
 
 

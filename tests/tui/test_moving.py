@@ -78,6 +78,8 @@ def test_a_throttle_that_is_left_is_removed(nodes):
     with dashboard(nodes[1].address, "reassignments", size=(80, 24)) as dash:
         dash.wait_for("a throttle is left: T removes it")
         dash.press("T")
+        dash.wait_for("logctl reassign throttle clear --all")
+        dash.press("enter")
         dash.wait_for("y go ahead")
         dash.press("y")
         dash.wait_for("reassign throttle clear: done")
