@@ -78,7 +78,7 @@ class Reassignments(ResourceView):
 
     def notice(self) -> str:
         if self.store.items(THROTTLES.name):
-            return "no reassignment is running, but a throttle is left: T removes it"
+            return "no moves are running, but a throttle is left: T removes it"
         return "no partition is being moved"
 
     def command(self) -> str:
