@@ -33,6 +33,19 @@ if TYPE_CHECKING:
 
 DEFAULT_RECORDS = 100_000
 
+RecordCount = Annotated[
+    int | None,
+    typer.Option(
+        "-n",
+        "--num-records",
+        "--messages",
+        help="Number of records. Default: 100,000, or unlimited with --duration.",
+    ),
+]
+ReplicationFactor = Annotated[
+    int | None, typer.Option("--replication-factor", help="Replication factor of the temporary topic.")
+]
+
 
 class Mode(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as the choices
     BOTH = "both"
@@ -101,15 +114,7 @@ def perf_command(
     topic: Annotated[
         str | None, typer.Option("--topic", help="Use this existing topic instead of a temporary topic.")
     ] = None,
-    records: Annotated[
-        int | None,
-        typer.Option(
-            "-n",
-            "--num-records",
-            "--messages",
-            help="Number of records. Default: 100,000, or unlimited with --duration.",
-        ),
-    ] = None,
+    records: RecordCount = None,
     duration: Annotated[str | None, typer.Option("--duration", help="Stop measuring after this long: 10s, 1m.")] = None,
     size: Annotated[int, typer.Option("--size", "--record-size", help="Size of each record value in bytes.")] = 100,
     rate: Annotated[
@@ -122,9 +127,7 @@ def perf_command(
         int, typer.Option("--batch-size", help="Size in bytes at which a record batch is sent.")
     ] = 131_072,
     partitions: Annotated[int, typer.Option("--partitions", help="Number of partitions of the temporary topic.")] = 1,
-    replication_factor: Annotated[
-        int | None, typer.Option("--replication-factor", help="Replication factor of the temporary topic.")
-    ] = None,
+    replication_factor: ReplicationFactor = None,
     keep: Annotated[bool, typer.Option("--keep", help="Keep the temporary topic after the measurement.")] = False,
     yes: Yes = False,
 ) -> View:
