@@ -23,7 +23,7 @@ from typing import Final, NamedTuple
 
 from logctl.engine.apache.parts import VERSION, artifacts
 from logctl.engine.apache.reasons import decisive_line, failure_line
-from logctl.engine.apache.scripts import java_command, java_environment, run_tool
+from logctl.engine.apache.scripts import java_command, java_environment, performance_flags, run_tool
 from logctl.engine.network.port_owner import refuse_taken
 from logctl.engine.process.lifecycle import answers
 from logctl.errors import DeadlineExceeded, OperationFailed
@@ -345,8 +345,7 @@ def _last_run(path: Path) -> str:
 def flags_of_environment() -> list[str]:
     """Flags for the JVM from the variables of Apache's scripts: KAFKA_JVM_PERFORMANCE_OPTS instead of ours, and
     KAFKA_OPTS."""
-    tuning = shlex.split(os.environ.get("KAFKA_JVM_PERFORMANCE_OPTS", "")) or list(JVM_FLAGS)
-    return tuning + shlex.split(os.environ.get("KAFKA_OPTS", ""))
+    return performance_flags(default=JVM_FLAGS) + shlex.split(os.environ.get("KAFKA_OPTS", ""))
 
 
 def new_cluster_id() -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -37,7 +38,7 @@ def run_tool(
     The caller checks the exit code. Raises `DeadlineExceeded` after `timeout_s`; the tool is killed.
     """
     jars = [*extra_classpath, *artifacts(version, kafka_home=kafka_home)]
-    command = java_command(heap, jars, ["-XX:TieredStopAtLevel=1"])
+    command = java_command(heap, jars, performance_flags(default=["-XX:TieredStopAtLevel=1"]))
     try:
         done = subprocess.run(
             [*command, main_class, *args], input=stdin, capture_output=True, text=True, timeout=timeout_s, check=False,
@@ -46,6 +47,11 @@ def run_tool(
     except subprocess.TimeoutExpired as late:
         raise DeadlineExceeded(f"{main_class} did not end within {timeout_s:.0f} s.") from late
     return ToolResult(done.returncode, done.stdout, done.stderr)
+
+
+def performance_flags(default: Sequence[str]) -> list[str]:
+    """The flags in KAFKA_JVM_PERFORMANCE_OPTS, which Apache's scripts give to brokers and tools alike."""
+    return shlex.split(os.environ.get("KAFKA_JVM_PERFORMANCE_OPTS", "")) or list(default)
 
 
 def java_command(heap: str, jars: Sequence[Path], flags: Sequence[str]) -> list[str]:
