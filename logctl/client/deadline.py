@@ -12,6 +12,11 @@ import time
 from collections.abc import Callable
 
 
+def request_timeout_ms(timeout_s: float) -> int:
+    """A timeout as a request carries it: positive, and within an int32 (24.8 days)."""
+    return max(1, min(int(timeout_s * 1000), 0x7FFFFFFF))
+
+
 class Deadline:
     """A moment on the monotonic clock. What is left of it is handed down instead of a timeout per call. `whole`: the
     deadline of the work that this one is a part of."""
@@ -31,6 +36,11 @@ class Deadline:
     def left_s(self) -> float:
         """Seconds left, never below zero."""
         return 0.0 if self.cancelled else max(0.0, self._end_s - self._clock())
+
+    @property
+    def left_ms(self) -> int:
+        """The time left as the timeout field of a request."""
+        return request_timeout_ms(self.left_s)
 
     @property
     def expired(self) -> bool:

@@ -152,7 +152,7 @@ def _request(topics: Mapping[str, list[int]], what: str, deadline: Deadline) -> 
             ListOffsetsTopic(name=name, partitions=[entry[number] for number in numbers])
             for name, numbers in topics.items()
         ],
-        timeout_ms=int(deadline.left_s * 1000),
+        timeout_ms=deadline.left_ms,
     )
 
 

@@ -22,7 +22,7 @@ def pending_deletions(cluster: Cluster, names: Iterable[str], deadline: Deadline
     from logctl.wire.messages.create_topics import CreatableTopic, CreateTopicsRequest
 
     topics = [CreatableTopic(name=name, num_partitions=1, replication_factor=1) for name in names]
-    request = CreateTopicsRequest(topics=topics, timeout_ms=int(deadline.left_s * 1000), validate_only=True)
+    request = CreateTopicsRequest(topics=topics, timeout_ms=deadline.left_ms, validate_only=True)
     response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.topics])
     return {
         result.name: OperationFailed(f"topic {result.name} is marked for deletion", PENDING_HINT)

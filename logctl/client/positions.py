@@ -105,7 +105,7 @@ def parse_time_ms(text: str, or_else: str = "") -> int:
     if re.fullmatch(r"[0-9]+", digits) and (digits != word or len(digits) > _OFFSET_DIGITS):
         return _fitting(digits, text)
     if word.endswith(" ago"):
-        return round((time.time() - parse_duration_s(word.removesuffix(" ago"))) * 1000)
+        return max(0, round((time.time() - parse_duration_s(word.removesuffix(" ago"))) * 1000))
     try:
         moment = datetime.fromisoformat(word)
     except ValueError:
@@ -198,7 +198,7 @@ def offsets_request(
         replica_id=-1,
         isolation_level=int(committed),
         topics=[ListOffsetsTopic(name=name, partitions=entries) for name, entries in topics.items()],
-        timeout_ms=int(deadline.left_s * 1000),
+        timeout_ms=deadline.left_ms,
     )
 
 

@@ -36,7 +36,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.client.auto_created import request_creation
 from logctl.client.connections import Lost
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Backoff, Deadline, request_timeout_ms
 from logctl.client.link import Call
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.partitioner import Sticky, partition_for
@@ -371,7 +371,7 @@ class Producer:
         topic_id = self._cluster.topic_ids.get(self.topic, bytes(16))
         request = ProduceRequest(
             acks=self._options.acks,
-            timeout_ms=int(self._options.timeout_s * 1000),
+            timeout_ms=request_timeout_ms(self._options.timeout_s),
             topic_data=[TopicProduceData(name=self.topic, topic_id=topic_id, partition_data=data)],
         )
         call = self._cluster.client.submit(self._cluster.address(node), request)

@@ -10,6 +10,7 @@ import pytest
 
 from logctl.admin.topics import delete_records
 from logctl.amounts import plain_setting
+from logctl.client.positions import parse_time_ms
 from logctl.durations import parse_duration_s, span_ms
 from logctl.errors import UsageError
 from logctl.tui.widgets.filters import keep
@@ -77,3 +78,7 @@ def test_a_capital_m_means_minutes_in_settings_and_filters_but_trims_nothing():
 def test_trim_accepts_ages_from_zero_and_stops_at_1970():
     assert trim_age_ms("0s") == 0
     assert trim_age_ms("9999w") == NOW_S * 1000
+
+
+def test_an_age_before_1970_is_the_first_timestamp():
+    assert parse_time_ms("30000d ago") == 0

@@ -66,7 +66,7 @@ def under_way(
 
     need(cluster, "ListPartitionReassignments", deadline)
     topics = [ListPartitionReassignmentsTopics(name, numbers) for name, numbers in by_topic(places or ()).items()]
-    timeout_ms = max(1, int(deadline.left_s * 1000))
+    timeout_ms = deadline.left_ms
     request = ListPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=None if places is None else topics)
     response = cluster.ask(request, deadline)
     if response.error_code:
@@ -94,7 +94,7 @@ def reassign(
     for (topic, number), replicas in targets.items():
         topics.setdefault(topic, []).append(ReassignablePartition(number, None if replicas is None else list(replicas)))
     request = AlterPartitionReassignmentsRequest(
-        timeout_ms=max(1, int(deadline.left_s * 1000)),
+        timeout_ms=deadline.left_ms,
         topics=[ReassignableTopic(name, partitions) for name, partitions in topics.items()],
     )
     response = cluster.ask(request, deadline)

@@ -280,7 +280,7 @@ def update_features(
         FeatureUpdateKey(feature=name, max_version_level=level, allow_downgrade=how != RAISE, upgrade_type=how)
         for name, level in levels.items()
     ]
-    timeout_ms = max(1, int(deadline.left_s * 1000))
+    timeout_ms = deadline.left_ms
     request = UpdateFeaturesRequest(timeout_ms=timeout_ms, feature_updates=updates, validate_only=dry)
     response = cluster.ask(request, deadline)
     found = {one.feature: (one.error_code, one.error_message) for one in response.results}

@@ -322,7 +322,7 @@ def add_voter(
         return {}
     request = AddRaftVoterRequest(
         cluster_id=cluster.cluster_id,
-        timeout_ms=max(1, int(deadline.left_s * 1000)),
+        timeout_ms=deadline.left_ms,
         voter_id=node_id,
         voter_directory_id=_parse_directory(arguments["directory_id"]),
         listeners=listeners,

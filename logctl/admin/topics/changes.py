@@ -183,7 +183,7 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
         assignments=[CreatableReplicaAssignment(partition_index=index, broker_ids=ids) for index, ids in placed],
         configs=[CreatableTopicConfig(name=key, value=value) for key, value in arguments["configs"].items()],
     )
-    request = CreateTopicsRequest(topics=[topic], timeout_ms=int(deadline.left_s * 1000), validate_only=dry)
+    request = CreateTopicsRequest(topics=[topic], timeout_ms=deadline.left_ms, validate_only=dry)
     response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.topics])
     outcomes = {Resource("topic", result.name): _outcome(result, "create") for result in response.topics}
     for error in outcomes.values():
@@ -256,7 +256,7 @@ def add_partitions(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dea
 
     placed = [CreatePartitionsAssignment(broker_ids=ids) for ids in arguments["assignment"]] or None
     topic = CreatePartitionsTopic(name=arguments["name"], count=arguments["total"], assignments=placed)
-    request = CreatePartitionsRequest(topics=[topic], timeout_ms=int(deadline.left_s * 1000), validate_only=dry)
+    request = CreatePartitionsRequest(topics=[topic], timeout_ms=deadline.left_ms, validate_only=dry)
     response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.results])
     return {Resource("topic", result.name): _outcome(result, "add partitions to") for result in response.results}
 
@@ -353,7 +353,7 @@ def delete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
         return {}
     offline = _offline_holders(cluster, name, deadline) if cluster.uses_zookeeper else []
     request = DeleteTopicsRequest(
-        topics=[DeleteTopicState(name=name)], topic_names=[name], timeout_ms=int(deadline.left_s * 1000)
+        topics=[DeleteTopicState(name=name)], topic_names=[name], timeout_ms=deadline.left_ms
     )
     response = cluster.ask(request, deadline, lambda answer: [result.error_code for result in answer.responses])
     resource, outcomes = Resource("topic", name), ExplainedOutcomes()

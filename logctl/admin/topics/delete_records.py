@@ -331,7 +331,7 @@ def _request(places: list[TopicPartition], cuts: Mapping[TopicPartition, int], d
         topics.setdefault(place[0], []).append(DeleteRecordsPartition(place[1], cuts[place]))
     return DeleteRecordsRequest(
         topics=[DeleteRecordsTopic(name, entries) for name, entries in topics.items()],
-        timeout_ms=int(deadline.left_s * 1000),
+        timeout_ms=deadline.left_ms,
     )
 
 

@@ -219,7 +219,7 @@ def elect(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dr
     request = ElectLeadersRequest(
         election_type=ElectionType[arguments["kind"].upper()].value,
         topic_partitions=[TopicPartitions(name, numbers) for name, numbers in topics.items()],
-        timeout_ms=int(deadline.left_s * 1000),
+        timeout_ms=deadline.left_ms,
     )
     response = cluster.ask(request, deadline, _codes)
     if response.error_code != errors.NONE:

@@ -43,7 +43,7 @@ def moves(cluster: Cluster, deadline: Deadline) -> dict[TopicPartition, Partitio
 
     if not cluster.offers("ListPartitionReassignments"):
         return None
-    request = ListPartitionReassignmentsRequest(topics=None, timeout_ms=int(deadline.left_s * 1000))
+    request = ListPartitionReassignmentsRequest(topics=None, timeout_ms=deadline.left_ms)
     try:
         response = cluster.ask(request, deadline)
     except (NotOffered, AccessDenied):
