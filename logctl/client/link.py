@@ -519,7 +519,7 @@ class Link:
 
     def _explain_error(self, error: OSError) -> LogctlError:
         known = self._channel.explain(error, str(self.address)) if self._channel is not None else None
-        ended = isinstance(error, ConnectionError) or type(error).__name__ == "SSLEOFError"
+        ended = isinstance(error, ConnectionError) or type(error).__name__ in ("SSLEOFError", "SSLZeroReturnError")
         if known is None and ended and self.state is not State.CONNECTING:
             return self._explain_end()
         return known or Unreachable(f"{self.address}: {_reason(error)}")

@@ -41,7 +41,7 @@ def explain(error: ssl.SSLError, place: str, host: str, *, identified: bool, gre
     reason = error.reason or ""
     if "ALERT" in reason:
         return _alert(reason, place, identified)
-    if isinstance(error, ssl.SSLEOFError):
+    if isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError):  # the latter in early releases of Python 3.11
         return hung_up(place)
     if greeting.startswith(b"HTTP"):
         return Unreachable(f"{place}: speaks HTTP, not TLS", "check the port number")
