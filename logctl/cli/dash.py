@@ -44,6 +44,14 @@ RecordFile = Annotated[
 ]
 
 
+def named_cluster(bootstrap: str | None, context: str | None) -> tuple[str | None, str | None]:
+    """-b and -C, or their environment variables. Unlike the options, the variables may be set beside --demo."""
+    return (
+        bootstrap or os.environ.get("LOGCTL_BOOTSTRAP_SERVER") or None,
+        context or os.environ.get("LOGCTL_CONTEXT") or None,
+    )
+
+
 def register(app: typer.Typer) -> None:
     """Add `logctl dash`."""
     app.command("dash")(dash_command)
@@ -105,7 +113,7 @@ def dash_command(
     from logctl.admin.contexts.target import ClusterTarget, approach
     from logctl.tui.run import run
 
-    target = ClusterTarget(bootstrap, context, command_config, properties)
+    target = ClusterTarget(*named_cluster(bootstrap, context), command_config, properties)
     _note_recording(run(target, approach(target, ask_unseen), view, about, read_only=read_only, record=record))
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from logctl.cli.dash import Bootstrap, CommandConfig, Context
+from logctl.cli.dash import Bootstrap, CommandConfig, Context, named_cluster
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import note
 from logctl.cli.shell.prompts import ask_unseen
@@ -62,7 +62,7 @@ def observe_command(
     from logctl.tui.data.cluster import ShownCluster
     from logctl.tui.recordings.observe import ClusterObserver
 
-    target = ClusterTarget(bootstrap, context, command_config)
+    target = ClusterTarget(*named_cluster(bootstrap, context), command_config)
     cluster = ShownCluster(target, approach(target, ask_unseen), read_only=True)
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     observer = ClusterObserver(cluster, record, every_s)
