@@ -144,7 +144,7 @@ class Node:
         made = [CreatableTopicConfig(key, _text(value)) for key, value in (configs or {}).items()]
         topic = CreatableTopic(name=name, num_partitions=partitions, replication_factor=1, configs=made)
         with self._cluster() as (cluster, deadline):
-            request = CreateTopicsRequest(topics=[topic], timeout_ms=int(deadline.left_s * 1000))
+            request = CreateTopicsRequest(topics=[topic], timeout_ms=deadline.left_ms)
             for result in cluster.ask(request, deadline).topics:
                 _check(f"topic {name}", result.error_code, result.error_message)
         return name
@@ -185,7 +185,7 @@ def _delete_topics(cluster: Cluster, deadline: Deadline, names: list[str]) -> No
     request = DeleteTopicsRequest(
         topics=[DeleteTopicState(name=name) for name in names],
         topic_names=names,
-        timeout_ms=int(deadline.left_s * 1000),
+        timeout_ms=deadline.left_ms,
     )
     for result in cluster.ask(request, deadline).responses:
         _check(f"topic {result.name}", result.error_code, result.error_message)

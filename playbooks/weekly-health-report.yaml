@@ -12,6 +12,6 @@ steps:
           disk ${broker.disk_used == null ? 'unknown' : string(int(broker.disk_used * 100.0)) + '% full'}
   - for_each: topic
     order: largest first
-    where: topic.size_bytes > 100000000
+    where: topic.size_bytes != null && topic.size_bytes > 100000000
     steps:
       - tell: "Topic ${topic.name}: ${topic.size_bytes / 1000000} MB on all brokers"

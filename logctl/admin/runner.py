@@ -173,7 +173,7 @@ def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED,
     for number in left.steps:
         if secrets_missing(plan.steps[number].arguments):
             raise UsageError(
-                f"{source}: steps[{number}] needs a secret, which is not kept: {plan.steps[number].sentence}",
+                f"{source}: steps[{number}] needs a secret, which plans never store: {plan.steps[number].sentence}",
                 "repeat the original command with the secret",
             )
     return ChangeRun(session, plan, origin, left)

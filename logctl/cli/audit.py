@@ -79,7 +79,10 @@ SHOWN = Listing(
 def list_command(
     session: None,
     state: Annotated[
-        list[str] | None, typer.Option("--state", metavar="STATE", help="Only plans in this state. May be repeated.")
+        list[str] | None,
+        typer.Option(
+            "--state", metavar="STATE", help="Only changes in this state, such as interrupted or done. May be repeated."
+        ),
     ] = None,
     limit: Annotated[
         int | None,

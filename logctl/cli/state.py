@@ -46,15 +46,24 @@ def export_command(
         str, typer.Option("--owner", metavar="NAME", help="Owner name to write into the state file.")
     ] = "exported",
     topic: Annotated[
-        list[str] | None, typer.Option("--topic", metavar="PATTERN", help="Only these topics. May be repeated.")
+        list[str] | None,
+        typer.Option(
+            "--topic", metavar="PATTERN", help="Export only the topics that match this pattern. May be repeated."
+        ),
     ] = None,
     principal: Annotated[
         list[str] | None, typer.Option("--principal", metavar="PATTERN", help="Only ACLs of these principals.")
     ] = None,
     quota: Annotated[
-        list[str] | None, typer.Option("--quota", metavar="PATTERN", help="Only these quotas: 'user=app-*'.")
+        list[str] | None,
+        typer.Option(
+            "--quota", metavar="PATTERN", help="Export only the quotas that match this pattern: 'user=app-*'."
+        ),
     ] = None,
-    user: Annotated[list[str] | None, typer.Option("--user", metavar="PATTERN", help="Only these users.")] = None,
+    user: Annotated[
+        list[str] | None,
+        typer.Option("--user", metavar="PATTERN", help="Export only the users that match this pattern."),
+    ] = None,
     form: DocumentForm = Format.YAML,
 ) -> None:
     """Export the cluster's resources as a state file, in a fixed order, without internal topics.

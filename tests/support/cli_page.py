@@ -62,7 +62,8 @@ are shortened in the middle, and less important columns are left out and named o
 A text that a spreadsheet would take for a formula (it begins with `=`, `+`, `-` or `@`) has an apostrophe in front |
 | `name` | names only, one a line |
 
-Times are ISO 8601 in UTC. `--watch` repeats the listing in the same format; JSON then has one line a round.
+Times are ISO 8601 in UTC. `--watch`, where a command has this option, repeats the listing in the same format; JSON then
+has one line a round.
 
 """
 
@@ -98,20 +99,20 @@ class Command(NamedTuple):
 
 
 @cache
-def _app() -> Any:
+def whole_app() -> Any:
     return typer.main.get_command(whole())
 
 
 def commands() -> list[Command]:
     """Every command that is not hidden, in the order of the help."""
-    return list(_below(_app(), "logctl"))
+    return list(_below(whole_app(), "logctl"))
 
 
 def replaced_commands() -> list[Command]:
     """The hidden commands that are kept for existing scripts, with options and output of their own."""
     return [
         Command(f"logctl {noun} {verb}", command)
-        for noun, group in _app().commands.items()
+        for noun, group in whole_app().commands.items()
         for verb, command in getattr(group, "commands", {}).items()
         if "kept for existing scripts" in (command.help or "")
     ]
@@ -142,7 +143,7 @@ def index() -> str:
     """The whole of docs/cli.md."""
     rows = "".join(
         f"| [{name}](cli/{name}.md) | {tree.first_sentence(group.help or '')} |\n"
-        for name, group in _app().commands.items()
+        for name, group in whole_app().commands.items()
         if not group.hidden
     )
     return f"{_HEAD}## Nouns\n\n| Command | Content |\n| --- | --- |\n{rows}\n{_common_options(commands())}"
@@ -157,7 +158,7 @@ def _page(noun: str, found: list[Command]) -> str:
     common = "Options that many commands share, exit codes and output formats: [Commands](../cli.md).\n"
     if found[0].path == f"logctl {noun}":
         return _section(found[0], "#") + f"\n{common}"
-    group = _app().commands[noun]
+    group = whole_app().commands[noun]
     contents = "".join(f"- [{one.path}](#{one.anchor}): {tree.first_sentence(one.click.help or '')}\n" for one in found)
     sections = "\n".join(_section(one, "##") for one in found)
     return f"# logctl {noun}\n\n{_prose(group.help or '')}\n{common}\n{contents}\n{sections}"

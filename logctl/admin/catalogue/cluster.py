@@ -66,7 +66,7 @@ class ClusterFacts(TypedDict):
     offline_partitions: Annotated[int, "partitions without a leader"]
     under_replicated: Annotated[int, "partitions with a replica that is not in sync"]
     under_min_isr: Annotated[int, "partitions that refuse writes with acks=all"]
-    moving: Annotated[int, "partitions that are being reassigned"]
+    moving: Annotated[int | None, "partitions that are being reassigned; null if the cluster does not report them"]
 
 
 def _cluster_facts(view: ClusterView) -> ClusterFacts:
@@ -81,7 +81,7 @@ def _cluster_facts(view: ClusterView) -> ClusterFacts:
         "offline_partitions": counts.offline,
         "under_replicated": counts.under_replicated,
         "under_min_isr": counts.under_min_isr,
-        "moving": len(view.moves),
+        "moving": None if "moves" in view.unseen else len(view.moves),
     }
 
 
@@ -164,6 +164,7 @@ def health(
 
 def _until_healthy(monitor: HealthMonitor, session: Session) -> HealthReport:
     """Repeat the checks until the cluster is healthy or time is up, also while the cluster is unreachable."""
+    from logctl.admin.nodes.health import was_cut_short
     from logctl.client.deadline import Backoff
     from logctl.errors import DeadlineExceeded, Unreachable
 
@@ -172,7 +173,10 @@ def _until_healthy(monitor: HealthMonitor, session: Session) -> HealthReport:
     with session.front_end.progress() as show:
         while True:
             try:
-                report = monitor.look(session.cluster, session.deadline)
+                newest = monitor.look(session.cluster, session.deadline)
+                is_conclusive = report is None or not was_cut_short(newest.view, report.view, session.deadline)
+                if is_conclusive or newest.verdict == "healthy":
+                    report = newest
             except (Unreachable, DeadlineExceeded):
                 if report is None and session.deadline.expired:
                     raise
@@ -190,7 +194,9 @@ def quorum(
     status: Annotated[
         bool,
         Argument(
-            "Flags of kafka-metadata-quorum; both parts are always shown.", aliases=("--replication",), hidden=True
+            "Accepted for compatibility with kafka-metadata-quorum; status and replication are always shown.",
+            aliases=("--replication",),
+            hidden=True,
         ),
     ] = False,
 ) -> View:

@@ -63,7 +63,7 @@ def trigger(
 ) -> Unresolved:
     """Compact topics now, whatever their dirty ratio.
 
-    logctl nodes start compaction on request. On other clusters, the command changes the topics'
+    A logctl node compacts on request. On other clusters, the command changes the topics'
     min.cleanable.dirty.ratio and segment.ms, waits for the log cleaner, and restores both settings; the active segment
     is compacted only if new records arrive meanwhile. --timeout is the longest time without progress.
     """
@@ -72,7 +72,7 @@ def trigger(
     try:
         numbers = tuple(int(one) for one in partition)
     except ValueError:
-        raise UsageError(f"--partition {' '.join(partition)}: a number was expected") from None
+        raise UsageError(f"--partition {' '.join(partition)}: a partition number was expected") from None
     return CompactNow(tuple(dict.fromkeys(topics)), numbers, wait)
 
 

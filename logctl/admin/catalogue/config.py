@@ -60,7 +60,10 @@ def _selected(
     entity_type: Annotated[str | None, Argument("The entity type, as in kafka-configs.", hidden=True)] = None,
     entity_name: Annotated[tuple[str, ...], Argument("An entity name, as in kafka-configs.", hidden=True)] = (),
     entity_default: Annotated[bool, Argument("The broker defaults, as in kafka-configs.", hidden=True)] = False,
-    describe: Annotated[bool, Argument("The verb, as in kafka-configs.", aliases=("--alter",), hidden=True)] = False,
+    describe: Annotated[
+        bool,
+        Argument("Accepted for compatibility with kafka-configs; has no effect.", aliases=("--alter",), hidden=True),
+    ] = False,
     **entities: Any,
 ) -> Named:
     """The entities that a read names; an entity type alone means all of that type. Raises UsageError."""

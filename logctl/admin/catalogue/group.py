@@ -58,7 +58,8 @@ Kinds = Annotated[
 ]
 LagLimit = Annotated[str | None, Argument("Only groups whose total lag meets this condition: '>1000', '<=10'.", "'>N'")]
 TimeLagLimit = Annotated[
-    str | None, Argument("Only groups whose oldest unread record has this age: '>5m'.", "'>DURATION'")
+    str | None,
+    Argument("Only groups where the age of the oldest unread record meets this condition: '>5m'.", "'>DURATION'"),
 ]
 Times = Annotated[
     bool | None,

@@ -49,7 +49,9 @@ def describe(
     ] = (),
     broker_list: BrokerList = None,
     topic_list: Annotated[str | None, Argument("Comma-separated topics, as in kafka-log-dirs.", hidden=True)] = None,
-    describe: Annotated[bool, Argument("The verb, as kafka-log-dirs takes it.", hidden=True)] = False,
+    describe: Annotated[
+        bool, Argument("Accepted for compatibility with kafka-log-dirs; has no effect.", hidden=True)
+    ] = False,
 ) -> View:
     """List the replicas in log directories with size and offset lag, including future replicas.
 

@@ -115,7 +115,7 @@ def describe(
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
 def drain(
-    node: Annotated[int, Argument("Id of a node.", "NODE")],
+    node: Annotated[int, Argument("Id of the node to drain.", "NODE")],
     *,
     throttle: Throttle = None,
     batch: Batch = None,
@@ -139,7 +139,10 @@ def drain(
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "auto"})
 def undrain(
-    node: Annotated[int, Argument("Id of a broker.", "NODE")], *, throttle: Throttle = None, batch: Batch = None
+    node: Annotated[int, Argument("Id of the broker to undrain.", "NODE")],
+    *,
+    throttle: Throttle = None,
+    batch: Batch = None,
 ) -> Operation:
     """Return a drained broker to service: remove its cordon, and give it an even share of the replicas.
 
@@ -149,12 +152,13 @@ def undrain(
     from logctl.admin.moves.reassign import FillNode
     from logctl.admin.nodes.cordon import with_cordon
 
-    return with_cordon(f"undrain node {node}", node, False, FillNode(node, pace_of(throttle, batch)))
+    fill = FillNode(node, pace_of(throttle, batch), lifts_cordon=True)
+    return with_cordon(f"undrain node {node}", node, False, fill)
 
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "drain": True})
 def decommission(
-    node: Annotated[int, Argument("Id of a node.", "NODE", also=("--id",))],
+    node: Annotated[int, Argument("Id of the node to decommission.", "NODE", also=("--id",))],
     *,
     drain: Annotated[bool, Argument("First move the node's replicas to the remaining brokers.")] = False,
     throttle: Throttle = None,
@@ -176,7 +180,10 @@ def decommission(
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
 def fill(
-    node: Annotated[int, Argument("Id of a broker.", "NODE")], *, throttle: Throttle = None, batch: Batch = None
+    node: Annotated[int, Argument("Id of the broker to fill.", "NODE")],
+    *,
+    throttle: Throttle = None,
+    batch: Batch = None,
 ) -> Operation:
     """Move replicas to a new or empty broker until it holds an even share.
 
@@ -191,7 +198,7 @@ def fill(
 
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4})
-def demote(node: Annotated[int, Argument("Id of a broker.", "NODE")]) -> Operation:
+def demote(node: Annotated[int, Argument("Id of the broker to demote.", "NODE")]) -> Operation:
     """Move partition leadership off a broker, for example before maintenance. No replica is moved.
 
     The broker becomes the last replica of these partitions; `logctl audit undo` restores the previous replica order.

@@ -192,7 +192,11 @@ def move(
     return MovePartitions(parse_places(partitions), parse_brokers(to), pace=pace)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"throttle": "50MiB", "batch": 20}, replaced_by="reassign execute --balance")
+@change(
+    risk=Risk.DISRUPTIVE,
+    example={"throttle": "50MiB", "batch": 20},
+    replaced_by="reassign execute --balance bytes [--pin TOPIC]",
+)
 def balance(
     *,
     by: Annotated[

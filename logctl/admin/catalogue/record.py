@@ -63,7 +63,7 @@ def offsets(
     ] = None,
     partitions: PartitionNumbers = (),
     numbers: Annotated[
-        str | None, Argument("Partition numbers, as in kafka-get-offsets.", "0,1", "--partitions", hidden=True)
+        str | None, Argument("Only these partition numbers, separated by commas.", "0,1", "--partitions", hidden=True)
     ] = None,
     exclude_internal: Annotated[
         bool, Argument("Leave out internal topics.", aliases=("--exclude-internal-topics",))

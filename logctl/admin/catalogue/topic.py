@@ -64,7 +64,7 @@ class TopicFacts(TypedDict):
     internal: Annotated[bool, "whether the topic is internal"]
     partitions: int
     replication_factor: int
-    size_bytes: Annotated[int, "total size of all replicas of the topic"]
+    size_bytes: Annotated[int | None, "total size of all replicas of the topic; null if no broker reports sizes"]
 
 
 def _topic_facts(view: ClusterView) -> list[TopicFacts]:
@@ -72,10 +72,11 @@ def _topic_facts(view: ClusterView) -> list[TopicFacts]:
     for directories in view.log_dirs.values():
         for replica in (replica for one in directories for replica in one.replicas):
             sizes[replica.topic] = sizes.get(replica.topic, 0) + replica.size_bytes
-    return [_facts_of(topic, sizes.get(name, 0)) for name, topic in sorted(view.topics.items())]
+    default = 0 if view.log_dirs else None
+    return [_facts_of(topic, sizes.get(name, default)) for name, topic in sorted(view.topics.items())]
 
 
-def _facts_of(topic: Topic, size_bytes: int) -> TopicFacts:
+def _facts_of(topic: Topic, size_bytes: int | None) -> TopicFacts:
     return {
         "name": topic.name,
         "internal": topic.internal,
@@ -277,7 +278,11 @@ def alter(
     return AlterTopic(topic, partitions, brokers, settings)
 
 
-@change(risk=Risk.DISRUPTIVE, example={"topic": "orders", "factor": 3}, replaced_by="topic alter --replication-factor")
+@change(
+    risk=Risk.DISRUPTIVE,
+    example={"topic": "orders", "factor": 3},
+    replaced_by="reassign execute --replication-factor TOPIC=N",
+)
 def set_rf(
     topic: Annotated[str, Argument("The name of the topic.", "TOPIC")],
     factor: Annotated[int, Argument("The new number of replicas per partition.", "FACTOR")],

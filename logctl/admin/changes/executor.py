@@ -230,7 +230,9 @@ def action_named(name: str) -> Action:
     module = MODULES.get(noun)
     known: Mapping[str, Action] = import_module(module).ACTIONS if module else {}
     if verb not in known:
-        raise UsageError(f"there is no action {name!r}", "the plan was made by another version of logctl, or by hand")
+        raise UsageError(
+            f"the plan has the unknown action {name!r}", "the plan was made by another version of logctl, or by hand"
+        )
     return known[verb]
 
 
@@ -372,7 +374,7 @@ class _Run:
         told = False
         while sentences := self._findings(step):
             if self._halt is None and (first or self._deadline.expired):
-                told_why = f"not begun: {step.sentence}, because {'; '.join(sentences)}"
+                told_why = f"the step was not started: {step.sentence}, because {'; '.join(sentences)}"
                 self._halt = Declined(told_why, "resume when `logctl cluster health` no longer reports the problem")
             if self._halt is not None:
                 return
@@ -406,7 +408,7 @@ class _Run:
         if before.intersection(about(self._plan, step)):
             return OperationFailed("an earlier step for the same resource was not completed")
         if before and step.risk is Risk.DISRUPTIVE:
-            return OperationFailed("an earlier step failed, and this one would disturb the cluster")
+            return OperationFailed("this disruptive step was skipped because an earlier step failed")
         return None
 
     def _write_down_the_beginning(self, number: int) -> LogctlError | None:
@@ -419,7 +421,11 @@ class _Run:
     def _leave_out(self, step: Step, reason: LogctlError) -> Iterator[Event]:
         for resource in about(self._plan, step):
             if resource not in self._failed and resource not in self._left.settled:
-                error = reason if reason is self._halt else OperationFailed(f"not begun: {step.sentence}: {reason}")
+                error = (
+                    reason
+                    if reason is self._halt
+                    else OperationFailed(f"the step was not started: {step.sentence}: {reason}")
+                )
                 yield self._note_failure(resource, error)
 
     def _take(self, number: int, step: Step) -> Iterator[Event]:

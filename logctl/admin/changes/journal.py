@@ -165,7 +165,7 @@ class Journal:
                 return self._hold(plan_id, 0)
             except BlockingIOError:
                 if time.monotonic() > until_s:
-                    raise Declined(f"{plan_id} is being carried out by another process") from None
+                    raise Declined(f"plan {plan_id} is being carried out by another process") from None
                 time.sleep(0.02)
             except OSError as error:
                 raise self._unwritable(error) from None

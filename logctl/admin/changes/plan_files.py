@@ -175,7 +175,7 @@ def _with_settings(value: Any, fields: tuple[str, ...]) -> Any:
 def _action(node: _Node) -> str:
     name = node.text()
     if name.partition(".")[0] not in MODULES:
-        node.refuse(f"there is no action {_shown(name)}")
+        node.refuse(f"the plan has the unknown action {_shown(name)}")
     return name
 
 

@@ -133,7 +133,9 @@ def _ask(coordinators: Coordinators, group: str, request: Any, deadline: Deadlin
     answers = coordinators.ask([group], lambda names: request, read, deadline, final=tuple(errors.ERRORS))
     code = answers.refused.get(group, errors.NONE)
     if code == errors.GROUP_SUBSCRIBED_TO_TOPIC:
-        return OperationFailed(f"group {group} is subscribed to the topic: stop its members first")
+        return OperationFailed(
+            f"offsets cannot be deleted while group {group} is subscribed to their topic: stop its members first"
+        )
     if code:
         return refusal(f"committed offsets of group {group}", code)
     return _lost_or(answers.failures.get(group))

@@ -57,7 +57,7 @@ def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, d
         group, topic, partition, offset = row
         place = topic, _number(partition, f"{where}: the partition", (1 << 31) - 1)
         if not topic:
-            raise UsageError(f"{where}: the topic is empty")
+            raise UsageError(f"{where}: the topic name is empty")
         if place in positions.get(group, {}):
             raise UsageError(f"{where}: partition {partition} of {topic} is named twice")
         positions.setdefault(group, {})[place] = _number(offset, f"{where}: the offset", _LARGEST_OFFSET)

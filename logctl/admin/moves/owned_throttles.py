@@ -181,7 +181,7 @@ def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None
     while claim.restored(now := claim.settings(cluster, deadline)) != now:
         backoff.pause(deadline)
         if deadline.expired:
-            raise DeadlineExceeded("the cluster still reports the throttles")
+            raise DeadlineExceeded("the replication throttles were removed, but the cluster still reports them")
     if down := [broker for broker in claim.rates if Entity("broker", broker) not in now]:
         hint = "run `logctl reassign throttle clear` once the brokers are running again"
         raise OperationFailed(f"brokers that are down keep their throttle: {listed(down)}", hint)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from logctl.admin.changes.operation import Plan, joined_plans
 from logctl.admin.changes.snapshot import Snapshot, Wants
-from logctl.admin.moves.facts import WRITE_RATES
+from logctl.admin.moves.facts import WRITE_RATES, facts_of
 from logctl.admin.moves.goals import MoveGoal
 from logctl.admin.moves.held import chosen_partitions, refuse_unknown
 from logctl.admin.moves.journalled import find_reassignment
@@ -18,7 +18,7 @@ from logctl.admin.moves.reassignments import TargetReplicas
 from logctl.admin.moves.report import report_of
 from logctl.admin.moves.schedule import MoveSchedule, looks_for, schedule
 from logctl.client.positions import by_topic
-from logctl.errors import UsageError
+from logctl.errors import OperationFailed, UsageError
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -67,6 +67,7 @@ class FillNode(NamedTuple):
 
     node_id: int
     pace: MoveLimits = MoveLimits()
+    lifts_cordon: bool = False
 
     def check(self) -> None:
         """Raises UsageError."""
@@ -77,6 +78,11 @@ class FillNode(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         refuse_unknown(self.node_id, snapshot)
+        if not self.lifts_cordon and self.node_id in facts_of(snapshot).closed_brokers:
+            raise OperationFailed(
+                f"broker {self.node_id} takes no replicas: its log directories are cordoned or offline",
+                f"run `logctl node undrain {self.node_id}` to lift the cordon and fill the broker",
+            )
         title = f"give broker {self.node_id} its share of the replicas"
         wanted, _ = MoveGoal("replicas", fill=self.node_id).targets(snapshot)
         if not wanted:

@@ -97,7 +97,7 @@ class ChangeThrottleRate(NamedTuple):
         if not settings:
             raise OperationFailed(
                 "no throttled reassignment is running",
-                "start a throttled reassignment with `logctl reassign execute --throttle RATE`",
+                "to throttle a new reassignment, add --throttle RATE to `logctl reassign execute`",
             )
         rate = str(self.bytes_per_s)
         changes = (ChangeSettings(Entity("broker", one), dict.fromkeys(names, rate)) for one, names in settings.items())

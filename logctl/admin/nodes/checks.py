@@ -142,10 +142,10 @@ def _preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[_
     for broker, leads in sorted(wanted.items()):
         if not all(leads):
             sentence = (
-                f"the broker leads only {sum(leads)} of the {len(leads)} partitions whose in-sync preferred replica "
+                f"the broker leads {sum(leads)} of the {len(leads)} partitions whose in-sync preferred replica "
                 "it holds"
             )
-            hint = "run `logctl partition elect --preferred` to elect the preferred leaders"
+            hint = "run `logctl partition elect --preferred --all` to elect the preferred leaders"
             yield _Finding(Severity.INFO, f"broker {broker}", sentence, hint)
 
 

@@ -259,7 +259,7 @@ def stop_node(
     node = local_nodes.describe(Path(log_dir))
     if node.pid is not None and node.pid <= 0:
         raise Declined(
-            f"node {node_id} is locked by a process that cannot be seen from here",
+            f"the log directory of node {node_id} is locked by a process whose id cannot be found",
             "stop the node on the host or in the container where it runs",
         )
     if node.is_running:
@@ -313,7 +313,7 @@ def set_aside(
     if local_nodes.describe(log_dir).is_running:
         return {
             _directory(str(log_dir)): OperationFailed(
-                f"node {node_id} is running again", "stop the node, and try again"
+                f"node {node_id} was started again during its decommission", "stop the node, and try again"
             )
         }
     _refuse_another_node(cluster, log_dir, node_id)

@@ -128,6 +128,12 @@ def partition_counts(view: ClusterView) -> PartitionCounts:
     return PartitionCounts(*map(sum, zip(*faulty_topics(view).values(), strict=True)))
 
 
+def was_cut_short(view: ClusterView, earlier: ClusterView, deadline: Deadline) -> bool:
+    """Whether requests that succeeded earlier failed so close to the deadline that they had less time than usual."""
+    failed = view.unseen.keys() - earlier.unseen.keys() or view.silent.keys() - earlier.silent.keys()
+    return bool(failed) and deadline.left_s < _PATIENCE_S
+
+
 def look(
     cluster: Cluster,
     deadline: Deadline,
@@ -176,7 +182,7 @@ def _with_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clus
     from logctl.wire.messages.list_partition_reassignments import ListPartitionReassignmentsRequest
 
     need(cluster, "ListPartitionReassignments", deadline)
-    timeout_ms = max(1, int(deadline.left_s * 1000))
+    timeout_ms = deadline.left_ms
     response = cluster.ask(ListPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=None), deadline)
     if response.error_code:
         raise refusal("running reassignments", response.error_code, response.error_message)

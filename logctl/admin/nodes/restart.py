@@ -191,9 +191,11 @@ def _restarting(
     node = local_nodes.describe(Path(arguments["log_dir"]))
     node_id = int(arguments["node_id"])
     if node.node_id != node_id or node.cluster_id != cluster.cluster_id:
-        raise OperationFailed(f"{node.log_dir} belongs to node {node.node_id} of cluster {node.cluster_id}")
+        raise OperationFailed(
+            f"{node.log_dir} belongs to node {node.node_id} of cluster {node.cluster_id}, not to the planned node"
+        )
     if node.pid is not None and node.pid <= 0:
-        raise Declined(f"node {node_id} is locked by a process that cannot be seen from here")
+        raise Declined(f"the log directory of node {node_id} is locked by a process whose id cannot be found")
     # A node that an interrupted restart has left down is in sync with nothing; it has to be with all that it holds.
     held = _partitions(cluster, node_id, deadline, in_sync=node.is_running)
     yield Progressed("replica", 0, len(held))

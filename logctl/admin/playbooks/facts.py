@@ -28,7 +28,7 @@ ORDERS: Final[Mapping[str, Mapping[str, Callable[[Any], Any]]]] = {
     },
     "topic": {
         "by name": lambda one: one["name"],
-        "largest first": lambda one: (-one["size_bytes"], one["name"]),
+        "largest first": lambda one: (-(one["size_bytes"] or 0), one["name"]),
     },
     "partition": {"by name": lambda one: (one["topic"], one["number"])},
 }

@@ -48,7 +48,8 @@ def _secret(given: Any) -> Secret:
 
 def _refuse_prompt(purpose: str) -> str:
     raise UsageError(
-        f"{purpose}: prompt: is not needed", "leave out the parameter to be prompted for its value in a terminal"
+        f"{purpose}: a playbook parameter cannot be given as `prompt:`",
+        "leave out the parameter to be prompted for its value in a terminal",
     )
 
 

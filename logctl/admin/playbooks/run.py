@@ -251,7 +251,7 @@ class PlaybookRun:
 
     def _step(self, step: PlaybookStep, key: str, variables: PlaybookVariables) -> Events:
         if self._session.deadline.cancelled:
-            raise Cancelled("cancelled between two steps")
+            raise Cancelled("the playbook run was cancelled between two steps")
         title = shown(variables.filled(step.title, self._now()))
         if step.when is not None and not variables.truth(step.when, self._now()):
             value = skipped_value(step)
@@ -378,7 +378,7 @@ class PlaybookRun:
         backoff = Backoff()
         while not self._holds(act, variables):
             if self._session.deadline.cancelled:
-                raise Cancelled("cancelled while waiting for a condition")
+                raise Cancelled("the playbook run was cancelled while it waited for a condition")
             if patience.expired:
                 waited = f" after {act.deadline_s:g} s" if act.deadline_s else ""
                 otherwise = "" if act.otherwise is None else shown(variables.filled(act.otherwise, self._now()))
@@ -416,7 +416,7 @@ class PlaybookRun:
         self._note_started(key, started)
         failed = [f"{host}: exit code {one['exit_code']}" for host, one in found.items() if one["exit_code"]]
         if failed:
-            raise OperationFailed(f"failed on {', '.join(failed)}")
+            raise OperationFailed(f"the step failed on {', '.join(failed)}")
         return found
 
     # -- the way back --------------------------------------------------------------------------------------------------

@@ -41,7 +41,10 @@ class PlaybookVariables:
         """The value with its expressions replaced. Only a command may read secrets. Raises OperationFailed."""
         names = names_in(value)
         if not for_command and (secret := sorted(name for name in names if any(secrets_in(self.values.get(name))))):
-            raise OperationFailed(f"{secret[0]} contains a secret", "use secrets only in conditions and in `run`")
+            raise OperationFailed(
+                f"the variable {secret[0]} contains a secret, and cannot be used in this field",
+                "use secrets only in conditions and in `run`",
+            )
         return evaluate(partial(filled, value), names, self._read(names, session))
 
     def describe(self, act: RemoteAct, session: Session) -> str:
@@ -65,7 +68,9 @@ class PlaybookVariables:
     def _read(self, names: frozenset[str], session: Session) -> dict[str, Any]:
         if lost := sorted(name for name in names if secrets_missing(self.values.get(name))):
             hint = "start a new run with `logctl playbook run`"
-            raise OperationFailed(f"{lost[0]} is hidden output, which the journal does not keep", hint)
+            raise OperationFailed(
+                f"the variable {lost[0]} was lost when the run stopped: the journal keeps no hidden output", hint
+            )
         facts = [name for name in names if name in FACTS]
         return {**self.values, **(observed(session, facts, self._projection) if facts else {})}
 

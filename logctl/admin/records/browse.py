@@ -129,7 +129,7 @@ def at_position(scan: TopicScan, position: Position, at_least: int = PAGE_RECORD
     begin = {number: min(max(starts[scan.topic, number], one.first), one.end) for number, one in held.items()}
     has_records = any(one.end > one.first for one in held.values())
     if has_records and all(begin[number] >= one.end for number, one in held.items()):
-        raise OperationFailed("there are no records at or after that position")
+        raise OperationFailed("there are no records at or after the requested offset or time")
     yield from _forwards(scan, RecordPage((), begin, begin, held), at_least)
 
 

@@ -199,7 +199,7 @@ def _key_in(path: str, ask: AskSecret) -> paramiko.PKey:
         except Exception as error:
             reason = "the passphrase is wrong" if passphrase else "the file holds no usable private key"
             raise UsageError(f"{path}: {reason}", "check the key with `ssh-keygen -y -f FILE`") from error
-    raise UsageError(f"{path}: the passphrase is missing")
+    raise UsageError(f"the SSH key {path} is encrypted, and no passphrase was given")
 
 
 def _read_key(path: str, passphrase: str | None) -> paramiko.PKey:

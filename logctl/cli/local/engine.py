@@ -119,13 +119,19 @@ def _bundled(version: str) -> ListedEngine:
 
 
 def install_command(
-    engine: Annotated[str, typer.Argument(metavar="ENGINE", help="apache.")],
+    engine: Annotated[
+        str, typer.Argument(metavar="ENGINE", help="The engine to install; only apache can be installed.")
+    ],
     version: Annotated[
         str | None, typer.Option("--version", metavar="X.Y.Z", help="Apache Kafka version to install. Default: 4.4.0.")
     ] = None,
     kafka_home: Annotated[
         Path | None,
-        typer.Option("--kafka-home", metavar="DIR", help="Use an unpacked distribution instead of Maven's artifacts."),
+        typer.Option(
+            "--kafka-home",
+            metavar="DIR",
+            help="Use the unpacked Apache Kafka distribution in this folder instead of downloading one with Maven.",
+        ),
     ] = None,
 ) -> None:
     """Download Apache Kafka's artifacts into the user's data folder with Maven, for `logctl up --engine apache`.

@@ -50,7 +50,10 @@ def confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None
 
     warn(f"{', '.join(opened)} lets other machines read and delete everything; add --insecure to allow this")
     if can_ask() and not agreed("Start without a login"):
-        raise Declined("nothing was started", "docs/security.md shows how to require a login")
+        raise Declined(
+            "no node was started: opening a listener without a login was not confirmed",
+            "docs/security.md shows how to require a login",
+        )
 
 
 def first_users(folder: Path) -> dict[str, Secret]:

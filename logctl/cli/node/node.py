@@ -328,7 +328,7 @@ STATUS = Listing(
 @node_app.command()
 @telling(STATUS)
 def status(session: None, data: Data = None) -> View:
-    """Show each node of a data folder: id, engine, process, address, state, roles, memory, metadata end and settings.
+    """Show each node of a data folder: id, engine, process, address, state, roles, memory, metadata offset, settings.
 
     \b
     Example:

@@ -49,7 +49,9 @@ RecordOutput = Annotated[
 Shape = Annotated[
     str | None,
     typer.Option(
-        "--format", metavar="TEMPLATE", help="Output template with the fields %t %p %o %T %D %k %s %h, like kcat's -f."
+        "--format",
+        metavar="TEMPLATE",
+        help="Output template: %t topic, %p partition, %o offset, %T timestamp, %D date, %k key, %s value, %h headers.",
     ),
 ]
 IsolationLevel = Annotated[
@@ -67,7 +69,12 @@ Topics = Annotated[
 ]
 ForGroup = Annotated[
     str | None,
-    typer.Option("-g", "--group", metavar="GROUP", help="Start at this group's committed offsets, and commit."),
+    typer.Option(
+        "-g",
+        "--group",
+        metavar="GROUP",
+        help="Read as a member of this consumer group: start at its committed offsets, and commit the progress.",
+    ),
 ]
 Include = Annotated[
     str | None,

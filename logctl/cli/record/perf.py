@@ -167,7 +167,7 @@ def perf_command(
 def _check(mode: Mode, topic: str | None, numbers: tuple[float | None, ...]) -> None:
     if mode is Mode.CONSUME and topic is None:
         raise UsageError(
-            "measuring only consuming needs an existing topic",
+            "`logctl record perf consume` needs an existing topic",
             "name a topic with --topic, or run `logctl record perf both`",
         )
     flags = ("-n", "--size", "--rate", "--batch-size", "--partitions")

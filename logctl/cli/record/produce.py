@@ -59,7 +59,7 @@ def produce_command(
         typer.Option("--timestamp", metavar="TIME", help="Timestamp of every record: ISO 8601 or @milliseconds."),
     ] = None,
     tombstones: Annotated[
-        bool, typer.Option("--tombstones", help="Write each line as a key with a null value, which compaction deletes.")
+        bool, typer.Option("--tombstones", help="Write each line as a key with a null value: a tombstone for that key.")
     ] = False,
     compression: CompressionChoice = Compression.NONE,
     acks: AcksChoice = Acks.ALL,

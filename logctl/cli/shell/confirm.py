@@ -92,7 +92,7 @@ def agreed(question: str) -> bool:
 
 def _ask(where: str) -> None:
     if _answer(f"Go ahead{_on(where)}? [y/N] ").lower() not in ("y", "yes"):
-        raise Declined("nothing was changed")
+        raise Declined("the change was not confirmed; nothing was changed")
 
 
 def _ask_name(name: str, where: str) -> None:

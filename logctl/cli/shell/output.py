@@ -114,7 +114,7 @@ def _titled(columns: Sequence[Column], title: str) -> Column:
         if column.title == wanted:
             return column
     known = ", ".join(column.title.lower() for column in columns)
-    raise UsageError(f"there is no column {title!r} here", f"available columns: {known}")
+    raise UsageError(f"this listing has no column {title!r}", f"available columns: {known}")
 
 
 def sorted_by(view: View, layout: Layout) -> View:

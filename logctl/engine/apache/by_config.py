@@ -51,7 +51,7 @@ class ByConfig:
         found = cls({entry.name: entry.text for entry in entries}, version or VERSION, kafka_home, heap or HEAP)
         for name in ("node.id", "log.dirs"):
             if not found.text(name):
-                raise UsageError(f"{name} is not set")
+                raise UsageError(f"the setting {name} is required, but is not set")
         if not found.text("node.id").isdecimal():
             raise UsageError(f"node.id must be a whole number, not {found.text('node.id')!r}")
         return found
@@ -84,7 +84,7 @@ class ByConfig:
         found = _LISTENER.findall(self.text("listeners", "PLAINTEXT://:9092"))
         fitting = [one for one in found if "broker" not in roles or one[0] not in controllers]
         if not fitting:
-            raise UsageError("listeners has no address of the form NAME://host:port")
+            raise UsageError("the setting listeners has no address of the form NAME://host:port")
         return fitting[0][1].strip("[]") or "127.0.0.1", int(fitting[0][2])
 
     def node(self, data: Path, member: ApacheMember) -> ApacheNode:

@@ -383,7 +383,7 @@ def _still_there(left: Sequence[LocalNode], timeout_s: float) -> DeadlineExceede
     named = ", ".join(f"node {node.node_id} (process {node.pid})" for node in left)
     pids = " ".join(str(node.pid) for node in left)
     return DeadlineExceeded(
-        f"still stopping after {timeout_s:g} s: {named}",
+        f"these nodes are still stopping after {timeout_s:g} s: {named}",
         f"wait for the shutdown, or force it with `kill -9 {pids}`: the next start then has to recover the logs",
     )
 

@@ -58,7 +58,7 @@ def parse_file(text: str, source: str, section: str) -> list[Jaas]:
 
 def _module(tokens: list[tuple[str, bool]], source: str) -> Jaas:
     if len(tokens) < 3 or tokens[1][0].lower() not in _FLAGS or tokens[-1] != (";", False):
-        raise UsageError(f"{source} cannot be read", _FORM)
+        raise UsageError(f"{source} is not a valid JAAS configuration", _FORM)
     rest = tokens[2:-1]
     if len(rest) % 3 or any(rest[at + 1] != ("=", False) for at in range(0, len(rest), 3)):
         raise UsageError(f"{source}: every JAAS option must have the form name=value", _FORM)

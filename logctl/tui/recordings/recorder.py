@@ -65,7 +65,7 @@ class ReadingRecorder:
             self._record()
             self._write(self._compressor.flush(zlib.Z_FINISH))
         except OSError as error:
-            self.failure = OperationFailed(f"the recording {self.path} ends early: {error.strerror}")
+            self.failure = OperationFailed(f"recording stopped because {self.path} cannot be written: {error.strerror}")
             self.on_failure(self.failure.message)
         finally:
             os.close(self._file)

@@ -46,7 +46,7 @@ def export(
     name when all is written. Raises UsageError where one exists and is not to be replaced."""
     place = os.path.expanduser(path)
     if os.path.lexists(place) and not replace:
-        raise UsageError(f"{path} exists")
+        raise UsageError(f"the export file {path} already exists")
     partial = f"{place}.{os.getpid()}.part"
     count = 0
     try:
@@ -61,7 +61,7 @@ def export(
             if os.path.lexists(partial):
                 os.unlink(partial)
     except FileExistsError:
-        raise UsageError(f"{path} exists") from None
+        raise UsageError(f"the export file {path} already exists") from None
     except OSError as error:
         raise UsageError(f"{path} cannot be written: {(error.strerror or str(error)).lower()}") from None
     return count
