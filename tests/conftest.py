@@ -9,6 +9,7 @@ them: in the test's process and in those it starts.
 
 from __future__ import annotations
 
+import gc
 import itertools
 import os
 from collections.abc import Generator
@@ -19,12 +20,10 @@ from typing import Final, TypeVar
 import pytest
 from hypothesis import HealthCheck, settings
 
-settings.register_profile("as fast as it goes", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("as fast as it goes")
+settings.register_profile("repeatable", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.load_profile("repeatable")
 
 MEANT_TO_BE_SKIPPED: tuple[str, ...] = (
-    "zsh is not installed",  # bash is always there; the other shells may not be had everywhere
-    "fish is not installed",
     "network namespaces need root",  # cables between nodes are cut everywhere, those of clients only here
     "a small disk needs the right to mount",
     "there are no network namespaces here",
@@ -39,23 +38,35 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "on_both: told on our node and on Apache Kafka unless --engine names one")
+    config.addinivalue_line("markers", "on_both: runs on a logctl node and on Apache Kafka unless --engine names one")
     config.addinivalue_line("markers", "needs(feature, ...): only for clients that do not lack these")
     config.addinivalue_line("markers", "clusters(name, ...): the test runs on these clusters only")
+    gc.set_threshold(50_000)  # a full collection visits the objects of all collected tests, for 0.4 s
     config.add_cleanup(_HOMES.cleanup)
-    _move_house()
+    _use_new_home()
+
+
+class Folder(pytest.Package):
+    """A folder without `__init__.py` as a package, so that its shared clusters stop when a worker leaves the folder."""
+
+    def setup(self) -> None:
+        """There is no module to import."""
+
+
+def pytest_collect_directory(path: Path, parent: pytest.Collector) -> Folder:
+    return Folder.from_parent(parent, path=path)
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    _move_house()
+    _use_new_home()
 
 
 _HOMES: Final = TemporaryDirectory(prefix="logctl-homes-")
 _numbers = itertools.count()
 
 
-def _move_house() -> None:
+def _use_new_home() -> None:
     home = Path(_HOMES.name, str(next(_numbers)))
     os.environ["XDG_STATE_HOME"] = str(home / "state")
     os.environ["XDG_CONFIG_HOME"] = str(home / "config")
@@ -65,20 +76,20 @@ def _move_house() -> None:
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    return _judged(item.config, (yield))
+    return _fail_unexpected_skip(item.config, (yield))
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(
     collector: pytest.Collector,
 ) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
-    return _judged(collector.config, (yield))
+    return _fail_unexpected_skip(collector.config, (yield))
 
 
 Report = TypeVar("Report", pytest.TestReport, pytest.CollectReport)
 
 
-def _judged(config: pytest.Config, report: Report) -> Report:
+def _fail_unexpected_skip(config: pytest.Config, report: Report) -> Report:
     if report.skipped and config.getoption("--no-skips") and not hasattr(report, "wasxfail"):
         reason = str(report.longrepr[2]) if isinstance(report.longrepr, tuple) else str(report.longrepr)
         reason = reason.removeprefix("Skipped: ")

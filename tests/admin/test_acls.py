@@ -90,7 +90,7 @@ def test_different_rules_have_different_texts() -> None:
 )
 def test_apaches_spellings_are_understood(what: str, given: str, word: str) -> None:
     assert word_from(what, given) == word
-    with pytest.raises(UsageError, match=f"no {what}"):
+    with pytest.raises(UsageError, match=f"not a valid {what}"):
         word_from(what, given + "x")
 
 

@@ -121,7 +121,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         with_partition(partition(leader=2)),
         "info",
         "broker 1",
-        "leads only 0 of the 1 partitions whose in-sync preferred replica it holds",
+        "leads 0 of the 1 partitions whose in-sync preferred replica it holds",
     ),
     ("controller", changed(quorum=QUORUM._replace(leader_id=None)), "critical", "cluster", "no active controller"),
     (

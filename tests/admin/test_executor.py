@@ -111,7 +111,7 @@ def test_a_disruptive_plan_stops_at_the_first_failure(cluster: Cluster, tmp_path
     _, error = run_plan(fake_resources.painting("a", "b", risk=Risk.DISRUPTIVE), cluster, Journal(tmp_path))
     assert fake_resources.painted["b"] == WHITE
     assert isinstance(error, OperationFailed)
-    assert "not begun: paint b red: an earlier step failed, and this one would disturb the cluster" in error.message
+    assert "the step was not started: paint b red: this disruptive step was skipped because" in error.message
 
 
 def test_no_step_is_begun_when_no_broker_can_be_reached(cluster: Cluster, tmp_path: Path) -> None:
@@ -193,7 +193,7 @@ def test_a_closed_gate_stops_a_plan_before_its_first_step(
     journal = Journal(tmp_path)
     events, error = run_plan(fake_resources.painting("a", "b", gates=("under-replicated",)), cluster, journal)
     assert isinstance(error, Declined)
-    assert error.message == f"not begun: paint a red, because {Finding.sentence}"
+    assert error.message == f"the step was not started: paint a red, because {Finding.sentence}"
     assert names(events, ItemFailed) == ["a", "b"]
     assert fake_resources.painted["a"] == WHITE
 

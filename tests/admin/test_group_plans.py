@@ -175,7 +175,7 @@ def test_files_are_read() -> None:
         ("t,0,1\nt,x,1\n", "f, line 2: the partition 'x' is not a number"),
         ("t,0,-1\n", "f, line 1: the offset '-1' is not a number"),
         ("t,0,99999999999999999999\n", "f, line 1: the offset"),
-        (",0,1\n", "f, line 1: the topic is empty"),
+        (",0,1\n", "f, line 1: the topic name is empty"),
         ("t,0,1\nt,0,2\n", "f, line 2: partition 0 of t is named twice"),
     ],
 )

@@ -22,13 +22,14 @@ from confluent_kafka.admin import (
 from support.apache import new_apache_node
 from support.certificates import Authority, Identity
 from support.ports import free_port
+from support.tools import shared_tools
 
 from logctl.admin.contexts.properties import ClientProperties, assemble, from_file
 from logctl.cli.main import main
 from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
-from logctl.engine.apache import ApacheNode, run_tool
+from logctl.engine.apache import ApacheNode
 from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.wire.messages.metadata import MetadataRequest
 
@@ -169,7 +170,7 @@ def test_a_properties_file_of_apaches_tools_works(listeners: Listeners) -> None:
         ssl_truststore_type="PEM", ssl_truststore_location=listeners.authority.trust, acks="all", linger_ms="5",
     )  # fmt: skip
     place = f"localhost:{listeners.ports['SASL_SSL']}"
-    done = run_tool(
+    done = shared_tools().run(
         "org.apache.kafka.tools.TopicCommand", "--bootstrap-server", place, "--command-config", str(path), "--list"
     )
     assert done.code == 0, done.stdout + done.stderr

@@ -80,7 +80,7 @@ def broken(path: str, value: Any) -> str:
         ("changes.0.now", 3, "changes[0]: there is no field 'now' here; valid fields: kind, name, before, after"),
         ("steps.1.risk", "wild", "steps[1].risk: 'wild' is not one of safe, disruptive, destructive"),
         ("steps.1.risk", ["safe"], "steps[1].risk: ['safe'] is not one of safe, disruptive, destructive"),
-        ("steps.0.action", "os.system", "steps[0].action: there is no action 'os.system'"),
+        ("steps.0.action", "os.system", "steps[0].action: the plan has the unknown action 'os.system'"),
         ("steps.0.arguments", [], "steps[0].arguments: [] is not a JSON object"),
         ("steps.0.about", [{"kind": "toy"}], "steps[0].about[0].name: a string was expected"),
         ("steps.0.undo.risk", "", "steps[0].undo.risk: '' is not one of"),

@@ -181,7 +181,7 @@ def test_a_login_is_found_under_java_names_and_librdkafka_names(tmp_path: Path, 
         ("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER", "OAUTHBEARER needs a source of tokens"),
         (SASL, "needs a user name"),
         (SASL + "sasl.username=ann", "no password was given for ann"),
-        (SASL + f'sasl.jaas.config={JAAS} username="ann" password="canary-2";', "sasl.jaas.config cannot be read"),
+        (SASL + f'sasl.jaas.config={JAAS} username="ann" password="canary-2";', "sasl.jaas.config is not a valid JAAS"),
         (SASL + f'sasl.jaas.config={JAAS} required username="ann" password="canary-2;', "quotation mark is not closed"),
         (SASL + f'sasl.jaas.config={JAAS} required username="ann" "canary-2";', "must have the form name=value"),
         (

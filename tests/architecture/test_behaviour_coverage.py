@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from support.cli_page import commands
 
-STORIES = Path(__file__).parents[1] / "peers" / "behaviour"
+BEHAVIOUR_TESTS = Path(__file__).parents[1] / "peers" / "behaviour"
 OF_THIS_MACHINE = "it is about nodes and files of this machine: "
 EXCUSED = {
     "up": OF_THIS_MACHINE + "tests/cli/test_up.py, test_up_apache.py",
@@ -29,7 +29,7 @@ EXCUSED = {
             f"playbook {verb}"
             for verb in ("list", "show", "lint", "plan", "run", "resume", "rollback", "rehearse", "history")
         ],
-        "its steps are the changes that the stories cover: tests/playbooks",
+        "its steps are the changes that the behaviour tests cover: tests/playbooks",
     ),
     **dict.fromkeys(
         ("token create", "token renew", "token expire", "token list"), "it needs a login: tests/logins/test_tokens.py"
@@ -72,9 +72,9 @@ def words_in(node: ast.AST) -> Iterator[list[str]]:
 
 @pytest.fixture(scope="module")
 def used() -> set[str]:
-    """The first words of everything that the stories say to logctl."""
+    """The first words of everything that the behaviour tests say to logctl."""
     found = set()
-    for path in STORIES.glob("test_*.py"):
+    for path in BEHAVIOUR_TESTS.glob("test_*.py"):
         for words in words_in(ast.parse(path.read_text(encoding="utf-8"))):
             found |= {" ".join(words[:count]) for count in (1, 2, 3)}
     page = (Path(__file__).parents[2] / "docs" / "tutorial.md").read_text(encoding="utf-8")
@@ -84,9 +84,8 @@ def used() -> set[str]:
     return found
 
 
-@pytest.mark.parametrize("command", TALKING)
-def test_a_story_uses_the_command(command: str, used: set[str]) -> None:
-    assert command in used, f"no story in {STORIES} says `logctl {command}`"
+def test_every_command_has_a_behaviour_test(used: set[str]) -> None:
+    assert [command for command in TALKING if command not in used] == []
 
 
 def test_nothing_is_excused_that_is_no_command() -> None:

@@ -18,15 +18,17 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-import typer
+from support.cli_page import whole_app
 from support.scripted import ScriptedCluster
 
-from logctl.cli.main import main, whole
+from logctl.cli.main import main
 from logctl.cli.shell.exits import Exit
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateResponse
 from logctl.wire.messages.sasl_handshake import SaslHandshakeResponse
+
+pytestmark = pytest.mark.slow
 
 CANARY = "canary-f3n1x"
 JAAS = "org.apache.kafka.common.security.plain.PlainLoginModule required"
@@ -79,7 +81,7 @@ class Command(NamedTuple):
 
 
 def commands() -> list[Command]:
-    return list(_leaves(typer.main.get_command(whole()), ()))
+    return list(_leaves(whole_app(), ()))
 
 
 def _leaves(command: Any, words: tuple[str, ...]) -> Iterator[Command]:
@@ -188,6 +190,7 @@ def search(said: str, home: Path) -> None:
 # -- the stories -------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 @pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning")  # nodes that outlive the command
 @pytest.mark.parametrize("command", [one for one in COMMANDS if one.name not in RUN_NODES], ids=lambda one: one.name)
 def test_no_command_shows_or_keeps_a_secret(

@@ -6,7 +6,6 @@ import shlex
 from functools import cache
 
 import jsonschema
-import pytest
 from support.cli_page import INDEX, PAGES, SCHEMAS, Command, commands, index, pages, schemas
 
 from logctl.cli.completion import tree
@@ -38,18 +37,17 @@ def test_the_tree_that_completion_reads_is_current() -> None:
     assert TREE.read_text(encoding="utf-8") == tree.text_of(command_tree()), GENERATE
 
 
-@pytest.mark.parametrize("one", COMMANDS, ids=lambda one: one.path)
-def test_every_command_has_an_example_of_itself(one: Command) -> None:
-    text = one.click.help or ""
-    assert "Example" in text
-    example = [line.strip() for line in text.partition("Example")[2].splitlines() if one.path in line]
-    assert example, f"the help of {one.path} shows no line that uses it"
-    words = next(shlex.split(part)[1:] for part in example[0].split("|") if one.path in part.partition("#")[0])
-    place = locate(command_tree(), [*words, ""])
-    assert "logctl " + " ".join(place.path) == one.path
+def has_example_of_itself(command: Command, tree: dict) -> bool:
+    examples = (command.click.help or "").partition("Example")[2].splitlines()
+    calls = [part for line in examples for part in line.split("|") if command.path in part.partition("#")[0]]
+    return bool(calls) and ["logctl", *locate(tree, [*shlex.split(calls[0])[1:], ""]).path] == command.path.split()
 
 
-@pytest.mark.parametrize("one", COMMANDS, ids=lambda one: one.path)
-def test_every_option_has_a_help_text(one: Command) -> None:
-    undocumented = [p.name for p in one.click.params if not getattr(p, "hidden", False) and not p.help]
-    assert not undocumented
+def test_every_command_has_an_example_of_itself() -> None:
+    tree = command_tree()
+    assert [command.path for command in COMMANDS if not has_example_of_itself(command, tree)] == []
+
+
+def test_every_option_has_a_help_text() -> None:
+    options = [(command.path, option) for command in COMMANDS for option in command.click.params]
+    assert [(path, option.name) for path, option in options if not option.hidden and not option.help] == []

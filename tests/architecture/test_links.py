@@ -6,8 +6,6 @@ import re
 from functools import cache
 from pathlib import Path
 
-import pytest
-
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
 
@@ -19,22 +17,28 @@ def anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_links_lead_to_a_file_and_a_heading(page: Path) -> None:
-    for link in re.findall(r"\]\(([^)\s]+)\)", page.read_text(encoding="utf-8")):
-        if "://" not in link:
-            name, _, anchor = link.partition("#")
-            target = page.parent / name if name else page
-            assert target.exists(), f"{link}: no such file"
-            assert not anchor or anchor in anchors(target), f"{link}: no such heading"
+def mentions(pattern: str) -> list[tuple[Path, str]]:
+    found = [(page, text) for page in PAGES for text in re.findall(pattern, page.read_text(encoding="utf-8"))]
+    assert found
+    return found
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_source_files_that_are_named_exist(page: Path) -> None:
+def resolves(page: Path, link: str) -> bool:
+    name, _, anchor = link.partition("#")
+    target = page.parent / name if name else page
+    return target.exists() and (not anchor or anchor in anchors(target))
+
+
+def test_links_lead_to_a_file_and_a_heading() -> None:
+    links = mentions(r"\]\(([^)\s]+)\)")
+    assert [(page, link) for page, link in links if "://" not in link and not resolves(page, link)] == []
+
+
+def test_source_files_that_are_named_exist() -> None:
     """Files are named from the repository's root, from `logctl/`, or on the page of the protocol from the broker."""
     folders = (ROOT, ROOT / "logctl", ROOT / "logctl" / "engine" / "broker")
-    named = re.findall(r"`((?:[a-z_]+/)+[a-z_]+\.(?:py|txt))`", page.read_text(encoding="utf-8"))
-    assert [name for name in named if not any((folder / name).exists() for folder in folders)] == []
+    named = mentions(r"`((?:[a-z_]+/)+[a-z_]+\.(?:py|txt))`")
+    assert [(page, name) for page, name in named if not any((folder / name).exists() for folder in folders)] == []
 
 
 def test_the_map_has_every_folder() -> None:

@@ -8,12 +8,15 @@ import sys
 from importlib.metadata import entry_points
 from pathlib import Path
 
+import pytest
+
 
 def test_pytest_finds_the_plugin_by_itself() -> None:
     found = {point.value for point in entry_points(group="pytest11") if point.name == "logctl"}
     assert found == {"logctl.pytest_plugin"}, "reinstall the package: its metadata is older than its pyproject.toml"
 
 
+@pytest.mark.integration
 def test_a_session_that_uses_no_fixture_of_ours_loads_nothing_of_ours(tmp_path: Path) -> None:
     (tmp_path / "test_stranger.py").write_text(
         "import sys\n\n\n"

@@ -8,7 +8,7 @@ from pathlib import Path
 from logctl.engine.config import catalogue
 from logctl.engine.controller import group_configs, topic_configs
 
-ENGINE = Path(catalogue.__file__).parent
+ENGINE = Path(catalogue.__file__).parents[1]
 TABLES = {"catalogue.py", "dynamic_settings.py", "setting_rules.py", "topic_configs.py", "group_configs.py"}
 TABLES |= {"protections.py", "prefixes.py"}
 QUOTED = re.compile(r'"([a-z]+(?:\.[a-z0-9]+)*)"')

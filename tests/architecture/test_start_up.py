@@ -16,6 +16,8 @@ from typing import NamedTuple
 import pytest
 from support.scripted import ScriptedCluster
 
+pytestmark = pytest.mark.integration
+
 HEAVY = {
     "textual", "paramiko", "asyncio", "yaml", "tabulate", "ssl", "cramjam", "cryptography", "scramp", "joserfc",
     "pydantic", "rich", "click", "typer", "jsonschema", "logging", "concurrent.futures", "multiprocessing",

@@ -39,13 +39,15 @@ def test_functions_stay_short() -> None:
     assert lengths[int(len(lengths) * 0.95)] <= 50
 
 
-@pytest.mark.parametrize("path", SOURCES, ids=lambda path: path.relative_to(ROOT).as_posix())
-def test_a_file_holds_one_idea(path: Path) -> None:
-    text = path.read_text(encoding="utf-8")
-    assert text.count("\n") <= LONGEST_FILE
-    assert ast.get_docstring(ast.parse(text)), "a file says in its first line what it is"
+def test_files_stay_short() -> None:
+    assert [path for path in SOURCES if path.read_text(encoding="utf-8").count("\n") > LONGEST_FILE] == []
 
 
+def test_every_file_begins_with_a_docstring() -> None:
+    assert [path for path in SOURCES if not path.read_text(encoding="utf-8").startswith(('"""', 'r"""'))] == []
+
+
+@pytest.mark.integration
 def test_nothing_tracked_names_a_folder_of_the_machine_it_was_written_on() -> None:
     tracked = subprocess.run(["git", "ls-files", "-z"], cwd=ROOT, capture_output=True, text=True, check=True).stdout
     foreign = re.compile(r"(?<![\w.$}/])/(?:work|root|home/\w+|tmp/\w+)/")

@@ -28,7 +28,7 @@ from bench.brokers import COMMON, FLUSH, OurNode, starting_s  # noqa: E402
 from bench.table import spread  # noqa: E402
 from support.ports import free_port  # noqa: E402
 
-COMMANDS = ("--version", "--help", "topic list")
+COMMANDS = ("--version", "--help", "topic list", "record consume --help", "playbook list")
 LOADS = {"produce": "produce", "singles": "produce, one record a request", "consume": "consume"}
 START_UP_PAIRS_FACTOR = 3
 FILL_BYTES_PER_S = 200_000_000
@@ -90,7 +90,7 @@ def restart_ms(node: OurNode) -> float:
 
 
 def command_cpu_ms(command: str, node: OurNode) -> float:
-    target = () if command.startswith("-") else ("-b", node.address)
+    target = ("-b", node.address) if command == "topic list" else ()
     return admin.run(admin.Row(command, (*node.program, *command.split(), *target)), str(node.directory)).cpu_ms
 
 

@@ -15,6 +15,7 @@ SEEDS = int(os.environ.get("LOGCTL_REPLICA_SEEDS", "2"))
 STEPS = int(os.environ.get("LOGCTL_REPLICA_STEPS", "1500"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(SEEDS))
 @pytest.mark.parametrize("flush_every_batch", [True, False])
 def test_whatever_happens_what_was_shown_or_acknowledged_stays(seed: int, flush_every_batch: bool) -> None:

@@ -11,6 +11,7 @@ SEEDS = int(os.environ.get("LOGCTL_REPLICA_SEEDS", "3"))
 STEPS = int(os.environ.get("LOGCTL_REPLICA_STEPS", "1500"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_whatever_happens_what_was_acknowledged_stays(seed: int) -> None:
     room = Room(seed)

@@ -12,15 +12,18 @@ FIRST_SEED = int(os.environ.get("LOGCTL_REPLICA_FIRST_SEED", "0"))
 STEPS = int(os.environ.get("LOGCTL_REPLICA_STEPS", "1500"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + SEEDS))
 def test_whatever_happens_what_was_acknowledged_stays(seed: int) -> None:
     _play(Room(seed))
 
 
+@pytest.mark.slow
 def test_without_flushes_what_was_acknowledged_survives_killed_processes() -> None:
     _play(Room(FIRST_SEED, flush_every_batch=False))
 
 
+@pytest.mark.slow
 def test_five_replicas_keep_what_three_keep() -> None:
     _play(Room(FIRST_SEED, size=5))
 

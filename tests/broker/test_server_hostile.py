@@ -52,6 +52,7 @@ def spoil(frame: bytes, dice: random.Random) -> bytes:
     return struct.pack(">i", len(head) + len(data)) + head + bytes(data)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", DATA_APIS)
 def test_spoilt_requests_break_nothing(tmp_path: Path, key: int) -> None:
     dice = random.Random(key)

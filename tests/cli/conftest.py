@@ -13,6 +13,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -35,15 +36,15 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     names = ENGINES if both else (chosen or "logctl",)
     java = pytest.mark.java, pytest.mark.xdist_group("cli-apache")
     rows = [pytest.param(name, marks=java) if name == "apache" else name for name in names]
-    metafunc.parametrize("engine", rows, scope="session")
+    metafunc.parametrize("engine", rows, scope="package")
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def engine() -> str:
     raise AssertionError("tests are parametrised with the engine")
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], Node]]:
     """Running nodes by engine, started on first use, shared by the tests of a worker."""
     made: dict[str, Node] = {}
@@ -103,19 +104,22 @@ def run(
     return CommandResult(done.returncode, done.stdout.decode(), done.stderr.decode())
 
 
+def run_in_process(
+    *arguments: str, bootstrap: str | None = None, stdin: bytes | str = b"", env: Mapping[str, str] | None = None
+) -> CommandResult:
+    """As `run`, without the cost of starting Python."""
+    given = stdin.encode() if isinstance(stdin, str) else stdin
+    done = run_command(*arguments, stdin=given, env=environment(bootstrap, env))
+    return CommandResult(done.code, done.out, done.err)
+
+
 Logctl = Callable[..., CommandResult]
 
 
 @pytest.fixture
 def logctl(bootstrap: str) -> Logctl:
     """`logctl("topic", "list")` runs it against the test's node, in this process."""
-
-    def call(*arguments: str, stdin: bytes | str = b"", env: Mapping[str, str] | None = None) -> CommandResult:
-        given = stdin.encode() if isinstance(stdin, str) else stdin
-        done = run_command(*arguments, stdin=given, env=environment(bootstrap, env))
-        return CommandResult(done.code, done.out, done.err)
-
-    return call
+    return partial(run_in_process, bootstrap=bootstrap)
 
 
 _numbers = itertools.count(1)

@@ -16,6 +16,8 @@ from cli.test_live import line_from, running
 from support.node import running_node
 from support.ports import free_port
 
+pytestmark = pytest.mark.integration
+
 TOPICS = "apache", "kafka-topics.sh", "--bootstrap-server"
 
 

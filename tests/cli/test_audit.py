@@ -14,12 +14,14 @@ from typing import Any
 import jsonschema
 import pytest
 from cli.conftest import command, environment
+from support import cli_page
 from support.killed_commands import CommandResult, Kill, KillableCommands
 from support.node import running_node
 
 from logctl.admin.changes.executor import MODULES
-from logctl.cli.completion.complete import tree
 from logctl.cli.shell.plan_commands import ACTIONS
+
+pytestmark = pytest.mark.integration
 
 
 class Shell:
@@ -237,14 +239,13 @@ def test_an_exit_code_for_changes_needs_a_dry_run(shell: Shell, name: str) -> No
 
 
 def test_every_command_with_a_plan_option_has_the_steps_actions() -> None:
-    def commands(node: Any, words: str = "") -> Iterator[str]:
-        for word, one in node.get("commands", {}).items():
-            yield from commands(one, f"{words} {word}".strip())
-        if "--plan" in json.dumps(node.get("options", ())):
-            yield words
-
+    with_plan = {
+        command.path.removeprefix("logctl ")
+        for command in (*cli_page.commands(), *cli_page.replaced_commands())
+        if any("--plan" in option.opts for option in command.click.params)
+    }
     known = {action for actions in ACTIONS.values() for action in actions.split()}
-    assert set(commands(tree())) == set(ACTIONS)
+    assert with_plan == set(ACTIONS)
     assert known <= {f"{noun}.{verb}" for noun, module in MODULES.items() for verb in import_module(module).ACTIONS}
 
 
@@ -277,9 +278,9 @@ def test_a_destructive_plan_file_needs_confirmation_as_well(shell: Shell, name: 
         ('"risk": "safe"', '"risk": "wild"', "steps[0].risk: 'wild' is not one of safe, disruptive, destructive"),
         ('"cluster_id": "', '"cluster_id": "not-', " was made for cluster not-"),
         ('"replication_factor": null', '"factor": 1', "plan.json: steps[0].arguments: 'replication_factor' is missing"),
-        ('"configs": {}', '"configs": "(not shown)"', "steps[0] needs a secret, which is not kept"),
-        ("topic.create", "topic.fly", "plan.json: there is no action 'topic.fly'"),
-        ("topic.create", "os.system", "steps[0].action: there is no action 'os.system'"),
+        ('"configs": {}', '"configs": "(not shown)"', "steps[0] needs a secret, which plans never store"),
+        ("topic.create", "topic.fly", "plan.json: the plan has the unknown action 'topic.fly'"),
+        ("topic.create", "os.system", "steps[0].action: the plan has the unknown action 'os.system'"),
     ],
 )
 def test_a_damaged_plan_changes_nothing(shell: Shell, name: str, old: str, new: str, sentence: str) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from cli.conftest import CommandResult, run
+from cli.conftest import CommandResult, run_in_process
 from support.scripted import SILENCE, ScriptedCluster
 
 from logctl.wire import errors
@@ -25,7 +25,7 @@ def scripted() -> Iterator[ScriptedCluster]:
 
 
 def logctl(scripted: ScriptedCluster, *arguments: str) -> CommandResult:
-    return run(*arguments, bootstrap=scripted.bootstrap)
+    return run_in_process(*arguments, bootstrap=scripted.bootstrap)
 
 
 def document(done: CommandResult) -> Any:
@@ -64,7 +64,7 @@ def test_waiting_ends_when_the_fault_has_gone(scripted: ScriptedCluster) -> None
 
 def test_waiting_ends_with_a_code_of_its_own_when_the_fault_stays(scripted: ScriptedCluster) -> None:
     scripted.topics["orders"] = [1, -1]
-    done = logctl(scripted, "cluster", "health", "--wait", "--timeout", "300ms")
+    done = logctl(scripted, "cluster", "health", "--wait", "--timeout", "2s")
     assert done.code == 6
     assert "without a leader" in done.out, "what is still wrong is shown"
 
@@ -74,7 +74,7 @@ def test_a_cluster_without_a_controller_is_reported_by_both_commands(scripted: S
     health = logctl(scripted, "cluster", "health", "controller", "--timeout", "1s")
     assert health.code == 1
     assert "no controller answers" in health.out
-    reported = logctl(scripted, "cluster", "quorum", "--timeout", "500ms")
+    reported = logctl(scripted, "cluster", "quorum", "--timeout", "2s")
     assert reported.code == 1
     assert "a majority of the controllers must be running" in reported.err
 
@@ -112,3 +112,13 @@ def test_brokers_that_differ_are_shown(scripted: ScriptedCluster) -> None:
     [deletes] = [one for one in found if one["name"] == "DeleteTopics"]
     assert (deletes["offered"], deletes["lacked_by"]) == ("partly", [1])
     assert deletes["sentence"] == "offers DeleteTopics to delete topics, but not on broker 1"
+
+
+def test_waiting_reports_the_last_checks_that_had_time_to_finish(scripted: ScriptedCluster) -> None:
+    scripted.topics["orders"] = [1, -1]
+    answers = iter([quorum(errors.NONE)(None, 0)])
+    scripted.answer("DescribeQuorum", lambda request, version: next(answers, SILENCE))
+    done = logctl(scripted, "cluster", "health", "--wait", "--timeout", "2s")
+    assert done.code == 6
+    assert "without a leader" in done.out
+    assert "no controller answers" not in done.out

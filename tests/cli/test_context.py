@@ -257,6 +257,7 @@ def test_a_context_has_its_colour_on_a_terminal_and_nowhere_else(monkeypatch: py
 # -- asking ------------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 def test_a_password_is_asked_for_at_the_terminal_and_not_shown_there(cluster: ScriptedCluster) -> None:
     """Run in a process with a pseudo-terminal that the test controls; stdin is not that terminal."""
     cluster.answer("SaslHandshake", lambda request, version: SaslHandshakeResponse(mechanisms=["PLAIN"]))

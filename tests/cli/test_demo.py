@@ -15,6 +15,8 @@ from support.waiting import wait_until
 from logctl.cli.local.demo import demo_cluster
 from logctl.errors import OperationFailed
 
+pytestmark = pytest.mark.integration
+
 PROGRAM = """
 import sys
 from logctl.cli.local.demo import demo_cluster
@@ -25,6 +27,7 @@ with demo_cluster() as cluster:
 """
 
 
+@pytest.mark.smoke
 def test_the_overview_shows_the_activity_of_the_demo():
     before = dict(os.environ)
     with demo_cluster() as cluster:

@@ -9,6 +9,8 @@ import pytest
 from cli.conftest import environment
 from support.command_runner import CommandResult, run_command
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def homeless(monkeypatch: pytest.MonkeyPatch) -> None:

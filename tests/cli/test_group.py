@@ -17,6 +17,8 @@ from confluent_kafka import Consumer, TopicPartition
 from support.ports import free_port
 from support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 
 @contextmanager
 def member(
@@ -259,13 +261,17 @@ def test_a_group_that_does_not_exist_is_refused_with_near_names(
 
 
 def test_a_deleted_topic_has_no_lag(logctl: Logctl, bootstrap: str, pair: str, group: str) -> None:
-    """A deleted topic has no end; the cluster may or may not still report its committed offsets."""
+    """The group's second topic keeps the group alive, so the listing must show exactly that topic."""
+    kept = f"{pair}-kept"
+    assert logctl("topic", "create", kept).code == 0
+    assert logctl("record", "produce", kept, stdin="a\nb\nc\n").code == 0
     commit(bootstrap, group, pair, {0: 1})
+    commit(bootstrap, group, kept, {0: 1})
     assert logctl("topic", "delete", pair, "-y").code == 0
     done = logctl("group", "lag", group, "-o", "json")
-    assert done.code in (0, 1)
-    for found in json.loads(done.out)["groups"] if done.code == 0 else ():
-        assert [entry["lag"] for entry in found["partitions"]] in ([], [None])
+    assert done.code == 0, done.err
+    [found] = json.loads(done.out)["groups"]
+    assert [(row["topic"], row["lag"]) for row in found["partitions"] if row["lag"] is not None] == [(kept, 2)]
 
 
 def test_an_unreachable_address_is_reported() -> None:

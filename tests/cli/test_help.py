@@ -11,11 +11,11 @@ from logctl.cli.main import HEADINGS, main
 from logctl.tui.control.commands import completions, parsed
 
 REPLACED = {
-    "partition balance": "reassign execute --balance",
+    "partition balance": "reassign execute --balance bytes [--pin TOPIC]",
     "partition moves": "reassign status",
     "partition cancel-move": "reassign cancel",
     "partition unthrottle": "reassign throttle clear --all",
-    "topic set-rf": "topic alter --replication-factor",
+    "topic set-rf": "reassign execute --replication-factor TOPIC=N",
     "topic add-partitions": "topic alter --partitions",
 }
 

@@ -150,6 +150,7 @@ def test_documents_of_names_are_read_again(hostile: ScriptedCluster, words: tupl
     assert all(name in str(again) or repr(name)[1:-1] in str(again) for name in NAMES)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", FORMS)
 def test_names_are_listed_where_the_locale_lacks_their_letters(hostile: ScriptedCluster, form: str) -> None:
     """In a process that Python does not put right by itself."""

@@ -13,13 +13,12 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_typ
 
 import jsonschema
 import pytest
-import typer
 import yaml
+from support.cli_page import whole_app
 
 from logctl.admin.listings.listing import Listing
 from logctl.admin.listings.schema import schema_of
 from logctl.admin.listings.units import time_text
-from logctl.cli.main import whole
 from logctl.cli.shell import output, streams
 from logctl.cli.shell.output import Format, Layout, laid_out, lay_out
 from logctl.cli.shell.streams import OutputLost
@@ -58,7 +57,7 @@ def listings() -> Iterator[tuple[str, Listing]]:
         for name, one in getattr(command, "commands", {}).items():
             yield from walk(one, (*path, name))
 
-    return walk(typer.main.get_command(whole()), ())
+    return walk(whole_app(), ())
 
 
 LISTINGS = dict(listings())
@@ -128,7 +127,7 @@ def test_every_format_shows_every_item(words: str) -> None:
     assert document[listing.noun] == items
     assert yaml.safe_load(laid_out(listing.view(items), Layout(Format.YAML))) == document
     if listing.also is None:
-        jsonschema.validate(document, schema_of(listing))
+        jsonschema.Draft202012Validator(schema_of(listing)).validate(document)
 
 
 def _texts(item: Any) -> Iterator[str]:
@@ -160,6 +159,7 @@ def _small(item: Any) -> Any:
     return item % 100_000 if isinstance(item, int | float) and not isinstance(item, bool) else item
 
 
+@pytest.mark.slow
 @every_listing
 @pytest.mark.parametrize("form", Format)
 def test_a_full_disk_is_reported(words: str, form: Format, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -176,6 +176,7 @@ def test_a_full_disk_is_reported(words: str, form: Format, monkeypatch: pytest.M
         output.flush()  # as the interpreter does at its end, when nothing may complain any more
 
 
+@pytest.mark.slow
 @every_listing
 @pytest.mark.parametrize("form", Format)
 def test_names_in_any_letters_pass_a_locale_without_them(

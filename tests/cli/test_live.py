@@ -21,6 +21,8 @@ from support.waiting import wait_until
 
 from logctl.cli.record.input import Interrupts, chunks
 
+pytestmark = pytest.mark.integration
+
 
 @contextmanager
 def running(bootstrap: str, *arguments: str) -> Iterator[subprocess.Popen[bytes]]:
@@ -165,7 +167,7 @@ def test_a_loss_of_records_is_shown_and_confirmed_at_the_terminal(
         screen = until("[y/N] ")
         assert f"about to delete topic {topic}, its 1 partition and every record in it" in screen
         until.write(answer)  # type: ignore[attr-defined]
-        until(f"deleted topic {topic}" if code == 0 else "error: nothing was changed")
+        until(f"deleted topic {topic}" if code == 0 else "error: the change was not confirmed")
         assert process.wait(30) == code
     assert logctl("topic", "describe", topic).code == left
 

@@ -47,6 +47,7 @@ def test_a_partial_failure_has_its_code_and_the_rest_is_a_refusal() -> None:
     assert exit_code_for(errors.LogctlError("x")) == Exit.REFUSED
 
 
+@pytest.mark.integration
 def test_the_version_is_printed() -> None:
     assert run("--version") == (0, f"logctl {__version__}\n", "")
     assert run("--version", "topic").out == f"logctl {__version__}\n"
@@ -110,6 +111,7 @@ def test_a_failure_is_a_message_and_a_code(
 # -- readers that go away ----------------------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 def test_a_reader_that_has_enough_is_no_failure() -> None:
     with ScriptedCluster(topics={f"topic-{number:05}": [1] for number in range(20_000)}) as cluster:
         listing = subprocess.Popen(
@@ -148,6 +150,7 @@ def test_lines_of_text_keep_their_ends_and_json_stays_json() -> None:
     assert neutral_json('"\x9b2J grün \u202e"') == '"\\u009b2J grün \\u202e"'
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("form", ["table", "wide", "csv", "name", "json", "yaml"])
 def test_a_hostile_cluster_cannot_write_to_the_terminal(form: str) -> None:
     evil = "evil\x1b[2J\x9b\u202e"
@@ -215,6 +218,7 @@ def test_the_help_of_a_command_teaches_by_an_example(words: str) -> None:
     assert re.search(r"Examples?\b[^:]*:", text)
 
 
+@pytest.mark.integration
 def test_a_module_is_loaded_for_the_command_that_was_asked_for_and_no_other() -> None:
     code = "import sys, logctl.cli.main as m; m.build(['topic', 'list']); print(*sorted(sys.modules))"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()

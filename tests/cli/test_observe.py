@@ -17,6 +17,8 @@ from logctl.tui.recordings.player import RecordingPlayer
 from logctl.tui.recordings.recording import load
 from logctl.tui.recordings.replay import ReplayApp
 
+pytestmark = pytest.mark.integration
+
 PROGRAM = """
 import sys
 from logctl.__main__ import main
@@ -75,3 +77,11 @@ def test_without_a_cluster_it_fails_with_the_reason(tmp_path: Path):
     _, said = process.communicate(timeout=60)
     assert process.returncode == 7
     assert "no answer: " in said
+
+
+@pytest.mark.parametrize("variable", ["LOGCTL_BOOTSTRAP_SERVER", "LOGCTL_CONTEXT"])
+def test_the_environment_names_the_cluster(variable, tmp_path: Path, monkeypatch):
+    monkeypatch.setenv(variable, "no:such")
+    process = observe("--record", str(tmp_path / "recording"), "--for", "1")
+    assert "no:such" in process.communicate(timeout=30)[1]
+    assert process.returncode == 2

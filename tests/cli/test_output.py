@@ -112,6 +112,7 @@ def test_json_has_the_errors_and_keeps_to_its_schema() -> None:
         jsonschema.validate(document, schema)
 
 
+@pytest.mark.integration
 def test_a_terminal_gets_lines_that_fit_and_a_pipe_gets_them_whole(bootstrap: str) -> None:
     name = "a-topic-with-a-name-so-long-that-no-narrow-terminal-can-hold-it-" + "x" * 60
     env: dict[str, Any] = environment(bootstrap)

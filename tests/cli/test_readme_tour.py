@@ -22,6 +22,7 @@ def environment(tmp_path: Path) -> dict[str, str]:
     return {**kept, "HOME": str(tmp_path / "home"), "PATH": path}
 
 
+@pytest.mark.smoke
 def test_the_tour_works(tmp_path: Path, environment: dict[str, str]) -> None:
     tour = README.read_text(encoding="utf-8").partition("\n## Tour\n")[2].partition("\n## ")[0]
     script = "".join(re.findall(r"```sh\n(.*?)```", tour, re.DOTALL))

@@ -16,6 +16,8 @@ from support.live_groups import dead_member
 from support.node import running_node
 from support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 
 def kcat(*arguments: str) -> str:
     """An independent witness."""

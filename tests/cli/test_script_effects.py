@@ -12,6 +12,8 @@ from support.command_runner import CommandResult, run_command
 from support.scram_node import ScramNode, scram_node
 from support.waiting import wait_until
 
+pytestmark = pytest.mark.integration
+
 Script = Callable[..., CommandResult]
 REASSIGN = "kafka-reassign-partitions --reassignment-json-file"
 

@@ -7,6 +7,8 @@ import subprocess
 import pytest
 from cli.conftest import Logctl, command, environment
 
+pytestmark = pytest.mark.integration
+
 NO_SPACE = "error: the output could not be written: No space left on device"
 
 

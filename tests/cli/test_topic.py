@@ -10,6 +10,8 @@ import pytest
 import yaml
 from cli.conftest import Logctl, make_topic
 
+pytestmark = pytest.mark.integration
+
 # -- create ------------------------------------------------------------------------------------------------------------
 
 
@@ -230,3 +232,9 @@ def test_deleting_what_does_not_exist_is_refused_or_accepted_as_asked(logctl: Lo
         "",
         f"topic {topic} does not exist; nothing to do\n",
     )
+
+
+def test_a_timeout_may_exceed_the_timeout_field_of_a_request(logctl: Logctl, name: str) -> None:
+    for words in ("topic create", "record produce", "record consume", "topic trim --to-latest -y", "topic delete -y"):
+        done = logctl(*words.split(), name, "--timeout", "4w", stdin="record\n")
+        assert done.code == 0, done.err

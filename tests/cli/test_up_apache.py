@@ -21,8 +21,11 @@ from logctl.engine.apache import layout
 from logctl.engine.apache.layout import ApacheFolderState, ApacheOptions
 from logctl.local import local_nodes
 
-SMALL = ("--heap", "256m", "-c", "offsets.topic.num.partitions=2", "-c", "broker.session.timeout.ms=2000",
-         "-c", "broker.heartbeat.interval.ms=500", "--timeout", "120s")  # fmt: skip
+pytestmark = pytest.mark.integration
+
+SMALL = ("--heap", "256m", "-c", "offsets.topic.num.partitions=2", "--timeout", "120s")
+SHORT_SESSIONS = ("-c", "broker.session.timeout.ms=2000", "-c", "broker.heartbeat.interval.ms=500")
+"""Not for three voters: frequent heartbeats provoke the slow stop that docs/apache-kafka.md describes."""
 
 
 @pytest.fixture
@@ -156,7 +159,7 @@ def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
 
     log = data.parent / "diary"
     with log.open("wb") as out:
-        arguments = command("up", "--data", str(data), "--engine", "apache", "--port", port, *SMALL)
+        arguments = command("up", "--data", str(data), "--engine", "apache", "--port", port, *SMALL, *SHORT_SESSIONS)
         process = subprocess.Popen(arguments, stdout=out, stderr=out, env=environment(None, quick_environment()))
     wait_until(lambda: " ready " in log.read_text() or process.poll() is not None, "Apache Kafka to be ready")
     process.kill()

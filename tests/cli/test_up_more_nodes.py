@@ -11,10 +11,13 @@ import tarfile
 import threading
 from pathlib import Path
 
+import pytest
 from cli.conftest import CommandResult, environment, run
 from confluent_kafka import Producer
 
 from logctl.local import local_nodes
+
+pytestmark = pytest.mark.integration
 
 KILLED = """
 import importlib, os, sys
@@ -128,7 +131,8 @@ def test_a_command_that_was_killed_at_any_step_is_finished_by_the_next(folder: P
 
 def test_a_folder_of_the_released_version_grows_with_its_records_and_groups(tmp_path: Path, folder: Path) -> None:
     with tarfile.open(Path(__file__).parents[1] / "released" / "8702f73" / "data.tar.xz") as archive:
-        archive.extractall(tmp_path, filter="data")
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
+        archive.extractall(tmp_path)
     (tmp_path / "one").rename(folder)
     answers = tmp_path / "answers" / "one"
     grown = up(folder, "--nodes", "3", "--port", "0", "-c", "offsets.retention.minutes=2147483647")

@@ -17,7 +17,10 @@ from logctl.engine.apache import run_tool
 from logctl.local import local_nodes
 
 Logctl = Callable[..., CommandResult]
-pytestmark = pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning")
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.filterwarnings("ignore:subprocess .* is still running:ResourceWarning"),
+]
 """Nodes outlive the command that has started them."""
 
 

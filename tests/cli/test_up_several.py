@@ -10,10 +10,13 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from cli.conftest import CommandResult, command, environment, run
 from support.waiting import wait_until
 
 from logctl.local import local_nodes
+
+pytestmark = pytest.mark.integration
 
 Logctl = Callable[..., CommandResult]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from cli.conftest import run
+from cli.conftest import run_in_process
 from support.ports import free_port
 
 NOWHERE = "127.0.0.1:1"
@@ -54,7 +54,7 @@ NOWHERE = "127.0.0.1:1"
     ],
 )  # fmt: skip
 def test_usage_errors_are_reported_before_any_request(arguments: list[str], sentence: str, hint: str) -> None:
-    done = run(*arguments, bootstrap=NOWHERE)
+    done = run_in_process(*arguments, bootstrap=NOWHERE)
     assert (done.code, done.out) == (2, "")
     assert done.err.startswith("error: ")
     assert sentence in done.err
@@ -62,7 +62,7 @@ def test_usage_errors_are_reported_before_any_request(arguments: list[str], sent
 
 
 def test_no_cluster_was_named_and_none_is_running(tmp_path: Path) -> None:
-    done = run("topic", "list", env={"XDG_DATA_HOME": str(tmp_path)})
+    done = run_in_process("topic", "list", env={"XDG_DATA_HOME": str(tmp_path)})
     assert done == (
         2,
         "",
@@ -74,7 +74,7 @@ def test_no_cluster_was_named_and_none_is_running(tmp_path: Path) -> None:
 @pytest.mark.parametrize("arguments", [["topic", "list"], ["record", "produce", "a"], ["record", "consume", "a"]])
 def test_a_cluster_that_is_not_there_is_named_with_the_reason(arguments: list[str]) -> None:
     port = free_port()
-    done = run(*arguments, "-b", f"127.0.0.1:{port}", "--timeout", "5s")
+    done = run_in_process(*arguments, "-b", f"127.0.0.1:{port}", "--timeout", "5s")
     assert done == (
         7,
         "",
@@ -84,8 +84,8 @@ def test_a_cluster_that_is_not_there_is_named_with_the_reason(arguments: list[st
 
 
 def test_a_file_that_cannot_be_read_is_named(tmp_path: Path) -> None:
-    missing = run("record", "produce", "a", str(tmp_path / "none"), bootstrap=NOWHERE)
-    folder = run("record", "produce", "a", str(tmp_path), bootstrap=NOWHERE)
+    missing = run_in_process("record", "produce", "a", str(tmp_path / "none"), bootstrap=NOWHERE)
+    folder = run_in_process("record", "produce", "a", str(tmp_path), bootstrap=NOWHERE)
     assert (missing.code, folder.code) == (2, 2)
     assert "none: No such file or directory" in missing.err
     assert "Is a directory" in folder.err

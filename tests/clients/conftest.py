@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import gc
 import itertools
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing
-from pathlib import Path
 
 import pytest
 from kafka.admin import KafkaAdminClient, NewTopic
@@ -28,34 +26,16 @@ AT_ONCE = {"group.initial.rebalance.delay.ms": "0"}
 """A first member does not wait for others."""
 
 
-HERE = Path(__file__).parent
-FORGOTTEN_SOCKETS = r"ignore:.*<socket\.socket .*laddr=\('0\.0\.0\.0', \d+\)>:pytest.PytestUnraisableExceptionWarning"
-"""kafka-python forgets to close a socket whose connection was refused (seen in 3.0.12)."""
-
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    for item in items:
-        if item.path.is_relative_to(HERE):
-            item.add_marker(pytest.mark.filterwarnings(FORGOTTEN_SOCKETS))
-
-
-@pytest.fixture(autouse=True)
-def _forgotten_things_are_found_here() -> Iterator[None]:
-    """What a client forgot is collected while its own story is told, not during somebody else's."""
-    yield
-    gc.collect()
-
-
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Stories that name `engine` or `client` are told once for each; a client that lacks what it takes sits out."""
     if "engine" in metafunc.fixturenames:
         told_on = [_java_if(name, name == "apache") for name in _engines(metafunc)]
-        metafunc.parametrize("engine", told_on, scope="session")
+        metafunc.parametrize("engine", told_on, scope="package")
     for role in ("client", "writer"):
         if role in metafunc.fixturenames:
             needs = {need for mark in metafunc.definition.iter_markers("needs") for need in mark.args}
             able = [_java_if(name, name == "java") for name, kind in CLIENTS.items() if not kind.lacks & needs]
-            metafunc.parametrize(role, able, indirect=True, scope="session")
+            metafunc.parametrize(role, able, indirect=True, scope="package")
 
 
 def _engines(metafunc: pytest.Metafunc) -> tuple[str, ...]:
@@ -70,12 +50,12 @@ def _java_if(name: str, needs_java: bool) -> object:
     return pytest.param(name, marks=marks) if needs_java else name
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def engine() -> str:
     raise AssertionError("stories are parametrised with the engine")
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], Node]]:
     """Running nodes by engine, started when first called for, that all stories of one worker share."""
     made: dict[str, Node] = {}
@@ -89,12 +69,12 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], 
         yield call
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def bootstrap(engine: str, nodes: Callable[[str], Node]) -> str:
     return nodes(engine).address
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def cast() -> Iterator[Callable[[str], Client]]:
     """Clients by name, made when first called for."""
     made: dict[str, Client] = {}
@@ -110,12 +90,12 @@ def cast() -> Iterator[Callable[[str], Client]]:
         yield call
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def client(request: pytest.FixtureRequest, cast: Callable[[str], Client]) -> Client:
     return cast(request.param)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def writer(request: pytest.FixtureRequest, cast: Callable[[str], Client]) -> Client:
     return cast(request.param)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 import subprocess
 import time
@@ -26,12 +25,11 @@ Sarama = Callable[..., Any]
 
 @pytest.fixture(scope="module")
 def sarama(tmp_path_factory: pytest.TempPathFactory) -> Sarama:
-    """Runs `go/main.go` with RECORDS as its input. It is built without optimisation, which takes less time."""
+    """Runs `go/main.go` with RECORDS as its input."""
     if shutil.which("go") is None:
         pytest.skip("Sarama needs Go, and there is no go on PATH")
     program = tmp_path_factory.mktemp("sarama") / "sarama"
-    build = ["go", "build", "-buildvcs=false", "-gcflags=all=-N -l -dwarf=false", "-o", program]
-    subprocess.run(build, cwd=Path(__file__).with_name("go"), env={**os.environ, "CGO_ENABLED": "0"}, check=True)
+    subprocess.run([Path(__file__).with_name("go") / "build", program], check=True)
 
     def run(*arguments: str) -> Any:
         output = subprocess.check_output([program, *arguments], input=json.dumps(RECORDS).encode(), timeout=90)

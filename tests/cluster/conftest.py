@@ -4,22 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import count
-from pathlib import Path
 
 import pytest
-from clients.conftest import FORGOTTEN_SOCKETS, cast
+from clients.conftest import cast
 from support.accidents import Accidents
 from support.real_cluster import running_nodes
 
 __all__ = ["cast"]
-
-HERE = Path(__file__).parent
-
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    for item in items:
-        if item.path.is_relative_to(HERE):
-            item.add_marker(pytest.mark.filterwarnings(FORGOTTEN_SOCKETS))
 
 
 @pytest.fixture(scope="module")

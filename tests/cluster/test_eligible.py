@@ -11,7 +11,7 @@ from kafka import KafkaProducer
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.node import Node
 from support.real_cluster import running_nodes
-from support.tools import Shell, Tools
+from support.tools import Shell, shared_tools
 from support.waiting import wait_until
 
 FEATURES = "FeatureCommand"
@@ -38,7 +38,8 @@ def is_so(shell: Shell, leader: str, isr: str, elr: str) -> bool:
 
 @pytest.mark.java
 def test_who_left_in_order_leads_when_nobody_else_can(tmp_path: Path) -> None:
-    with running_nodes(tmp_path, 3) as nodes, Tools() as tools:
+    tools = shared_tools()
+    with running_nodes(tmp_path, 3) as nodes:
         shell = Shell(tools, nodes[3])
         shell.ask(FEATURES, "upgrade", "--feature", "eligible.leader.replicas.version=1")
         create(nodes[1])

@@ -13,7 +13,7 @@ from support.dump_log import dump
 from support.node import Node
 from support.ports import free_port
 from support.real_cluster import running_nodes
-from support.tools import Tools
+from support.tools import shared_tools
 from support.waiting import wait_until
 
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
@@ -205,7 +205,8 @@ def test_a_broker_of_another_cluster_is_turned_away(tmp_path: Path) -> None:
 
 @pytest.mark.java
 def test_apache_s_tool_adds_and_removes_voters_and_apache_s_reader_knows_the_records(tmp_path: Path) -> None:
-    with running_nodes(tmp_path, 1, named=True) as nodes, Tools() as tools:
+    tools = shared_tools()
+    with running_nodes(tmp_path, 1, named=True) as nodes:
         second = newcomer(tmp_path, 2, seeds_of(nodes))
         as_controller(second)
         with second:

@@ -16,12 +16,13 @@ import pytest
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource
 from support.apache import quick_environment
+from support.command_runner import run_command
 from support.eventually import settles
 from support.killed_commands import Kill, KillableCommands
 from support.ports import free_ports_in_a_row
 from support.real_cluster import running_nodes
 from support.steady_load import steady_load
-from support.tools import Tools
+from support.tools import shared_tools
 
 from logctl.local import local_nodes, start_options
 
@@ -29,6 +30,9 @@ pytestmark = [pytest.mark.java, pytest.mark.timeout(300)]
 
 CLUSTERS = {"apache3": ("apache", "   "), "ours3": ("logctl", "   "), "ours5": ("logctl", "ababb")}
 """The engine, and the rack of each node."""
+EVERY_CLUSTER = [pytest.param(name, marks=pytest.mark.xdist_group(f"moving {name}")) for name in CLUSTERS]
+on_three_nodes = pytest.mark.parametrize("nodes", EVERY_CLUSTER[:2], indirect=True, scope="module")
+"""For tests that name every broker of a move, so that racks and further nodes change nothing."""
 SETTINGS = {
     "replica.fetch.max.bytes": "65536",
     "replica.fetch.wait.max.ms": "100",
@@ -55,11 +59,13 @@ class MovingCluster:
         self.env = {"LOGCTL_BOOTSTRAP_SERVER": self.address, **quick_environment()}
         self.topic = ""
 
-    def __call__(self, *words, code=0, kill=None, journal="here", commands=None):
-        env = self.env | {"XDG_STATE_HOME": str(self.folder / journal / self.topic)}
-        done = (commands or self.commands).run(*map(str, words), env=env, kill=kill)
+    def __call__(self, *words, code=0, kill=None, journal="here"):
+        done = self.commands.run(*map(str, words), env=self.environment(journal), kill=kill)
         assert code in (None, done.code), done
         return done
+
+    def environment(self, journal):
+        return self.env | {"XDG_STATE_HOME": str(self.folder / journal / self.topic)}
 
     def create(self, assignment, records=1):
         """A new topic with so many records of 50 KB in each partition."""
@@ -97,14 +103,14 @@ class MovingCluster:
             if entry.source in dynamic and ("throttled" in name or "log.dirs" in name)
         }
 
-    def status(self, *source, **how):
-        done = self("reassign", "verify", *source, "-o", "json", code=None, **how)
+    def status(self):
+        done = run_command("reassign", "verify", "-o", "json", env=os.environ | self.environment("here"))
         return json.loads(done.out)["reassignments"][0] if done.out else {"state": done.err, "stuck": None}
 
     def begin_slowly(self, *goal):
         """Kill logctl while its first wave moves."""
-        with KillableCommands() as commands, ThreadPoolExecutor() as aside:
-            run = aside.submit(self, "reassign", "execute", *goal, *SLOW, *ANY_DISK, "-y", code=-9, commands=commands)
+        with ThreadPoolExecutor() as aside:
+            run = aside.submit(self, "reassign", "execute", *goal, *SLOW, *ANY_DISK, "-y", code=-9)
             settles(lambda: run.result() if run.done() else self.status()["state"], "moving", 60)
             journal = (self.folder / "here" / self.topic / "logctl" / "journal.jsonl").read_text()
             pids = [entry["pid"] for entry in map(json.loads, journal.splitlines()) if entry["event"] == "planned"]
@@ -135,13 +141,10 @@ def commands():
 
 @pytest.fixture(scope="module")
 def tools():
-    with Tools() as found:
-        yield found
+    return shared_tools()
 
 
-@pytest.fixture(
-    scope="module", params=[pytest.param(one, marks=pytest.mark.xdist_group(f"moving {one}")) for one in CLUSTERS]
-)
+@pytest.fixture(scope="module", params=EVERY_CLUSTER)
 def nodes(request, commands, tmp_path_factory):
     engine, racks = CLUSTERS[request.param]
     port = free_ports_in_a_row(len(racks))
@@ -226,10 +229,12 @@ def test_a_cordoned_node_gets_no_partition_until_it_is_undrained(logctl):
         return not any(3 in one.replicas for one in logctl.partitions()[count:])
 
     settles(new_partitions_avoid_it, True)
+    assert "cordoned" in logctl("node", "fill", 3, "-y", code=1).err
     logctl("node", "undrain", 3, "-y")
     settles(lambda: any(3 in one.replicas for one in logctl.partitions()), True)
 
 
+@on_three_nodes
 def test_a_run_that_is_killed_at_any_step_is_finished_or_undone(logctl, tmp_path):
     """Each of the four steps has two entries in the journal; before the second it is done but not known to be."""
     logctl.create("1:2,2:1")
@@ -247,6 +252,7 @@ def test_a_run_that_is_killed_at_any_step_is_finished_or_undone(logctl, tmp_path
         settles(logctl.throttles, before)
 
 
+@on_three_nodes
 def test_the_next_run_removes_the_throttles_of_one_that_was_killed(logctl):
     logctl.create("1:2", records=100)
     logctl.begin_slowly("--replace", "1=3")
@@ -265,6 +271,7 @@ def test_the_next_run_removes_the_throttles_of_one_that_was_killed(logctl):
 @pytest.mark.parametrize(
     "way_back", [("audit", "undo", "last"), ("reassign", "rollback", "last", "--throttle", "none")]
 )
+@on_three_nodes
 def test_a_wave_that_is_moving_is_taken_back(logctl, way_back):
     logctl.create("1:2", records=100)
     logctl.begin_slowly("--replace", "1=3")
@@ -272,6 +279,7 @@ def test_a_wave_that_is_moving_is_taken_back(logctl, way_back):
     logctl.has([1, 2])
 
 
+@on_three_nodes
 def test_a_destination_dies_midway(logctl):
     logctl.create("1:2", records=100)
     logctl.begin_slowly("--replace", "1=3")

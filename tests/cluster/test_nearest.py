@@ -11,7 +11,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.node import Node
 from support.real_cluster import running_nodes
-from support.tools import Shell, Tools
+from support.tools import Shell, shared_tools
 from support.waiting import wait_until
 
 from logctl.engine.broker.rack_aware_selector import BY_RACK
@@ -81,9 +81,8 @@ def produce(nodes: dict[int, Node], first: int, topic: str = "orders") -> None:
 def test_apaches_consumer_reads_where_it_is_sent(nodes: dict[int, Node]) -> None:
     """The leader gives it nothing: what it got came from the follower."""
     produce(nodes, 0, "payments")
-    with Tools() as tools:
-        where = "--topic", "payments", "--partition", "0", "--offset", "earliest", "--max-messages", "100"
-        said = Shell(tools, nodes[1]).ask(CONSUMER, *where, "--command-property", "client.rack=rack-3")
+    where = "--topic", "payments", "--partition", "0", "--offset", "earliest", "--max-messages", "100"
+    said = Shell(shared_tools(), nodes[1]).ask(CONSUMER, *where, "--command-property", "client.rack=rack-3")
     assert [int(line) for line in said.split()] == list(range(100))
 
 

@@ -12,7 +12,7 @@ from support.live_server import Client
 from support.node import Node, running_node
 from support.ports import free_port
 from support.real_cluster import running_nodes, start_together
-from support.tools import Tools
+from support.tools import shared_tools
 
 from logctl.engine.config.authorizer_settings import STANDARD
 from logctl.engine.config.config_file import ConfigFileEntry
@@ -97,7 +97,8 @@ def test_the_inter_broker_listener_serves_clients(tmp_path):
 def test_apache_tools_change_acls_at_the_controller_listener(tmp_path):
     port, controller = free_port(), free_port()
     settings = only_voter(port, controller) | {"authorizer.class.name": STANDARD, "super.users": "User:ANONYMOUS"}
-    with running_node(tmp_path, settings, port) as node, Tools() as tools:
+    tools = shared_tools()
+    with running_node(tmp_path, settings, port) as node:
         words = f"--bootstrap-controller 127.0.0.1:{controller} --add --allow-principal User:ann --topic payroll"
         tools.run("AclCommand", *words.split())
         assert "User:ann" in logctl("acl", "list", "-b", node.address)

@@ -13,7 +13,7 @@ from kafka import KafkaConsumer, KafkaProducer
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.node import Node
 from support.real_cluster import running_nodes
-from support.tools import Shell, Tools
+from support.tools import Shell, shared_tools
 from support.waiting import wait_until
 
 from logctl.admin.nodes.quorum import Quorum, describe_quorum
@@ -93,12 +93,11 @@ def test_a_partition_moves_with_all_that_is_in_it(nodes: dict[int, Node], tmp_pa
         producer.send("orders", b"%d" % number)
     producer.close()
     file = plan(tmp_path, "orders", [3, 2])
-    with Tools() as tools:
-        shell = Shell(tools, nodes[2])
-        assert "Successfully started" in shell.ask(REASSIGN, "--reassignment-json-file", file, "--execute")
-        wait_until(lambda: seen(nodes[1], "orders")[1:] == ([3, 2], [2, 3]), "the partition to lie on 3 and 2")
-        assert "is completed" in shell.ask(REASSIGN, "--reassignment-json-file", file, "--verify")
-        assert "No partition reassignments found" in shell.ask(REASSIGN, "--list")
+    shell = Shell(shared_tools(), nodes[2])
+    assert "Successfully started" in shell.ask(REASSIGN, "--reassignment-json-file", file, "--execute")
+    wait_until(lambda: seen(nodes[1], "orders")[1:] == ([3, 2], [2, 3]), "the partition to lie on 3 and 2")
+    assert "is completed" in shell.ask(REASSIGN, "--reassignment-json-file", file, "--verify")
+    assert "No partition reassignments found" in shell.ask(REASSIGN, "--list")
     wait_until(partial(is_so, nodes[1], "orders", (3, [3, 2], [2, 3])), "the preferred replica to lead")
     consumer = KafkaConsumer(
         "orders", bootstrap_servers=nodes[1].address, auto_offset_reset="earliest", consumer_timeout_ms=5_000
@@ -117,13 +116,12 @@ def test_what_cannot_be_completed_is_listed_and_taken_back(nodes: dict[int, Node
     create(nodes[1], "orders", [1, 2])
     nodes[3].kill()
     reassign(nodes[1], "orders", [1, 3])
-    with Tools() as tools:
-        shell = Shell(tools, nodes[2])
-        listed = shell.ask(REASSIGN, "--list")
-        assert "orders-0: replicas: 1,3,2. adding: 3. removing: 2." in listed
-        assert under_way(nodes[1], "orders") == under_way(nodes[2], "orders") == [0]
-        reassign(nodes[1], "orders", None)
-        assert "No partition reassignments found" in shell.ask(REASSIGN, "--list")
+    shell = Shell(shared_tools(), nodes[2])
+    listed = shell.ask(REASSIGN, "--list")
+    assert "orders-0: replicas: 1,3,2. adding: 3. removing: 2." in listed
+    assert under_way(nodes[1], "orders") == under_way(nodes[2], "orders") == [0]
+    reassign(nodes[1], "orders", None)
+    assert "No partition reassignments found" in shell.ask(REASSIGN, "--list")
     wait_until(partial(is_so, nodes[1], "orders", (1, [1, 2], [1, 2])), "everything to be as before")
 
 

@@ -90,6 +90,7 @@ def read(nodes: dict[int, Node], topic: str, count: int) -> list[int]:
     return found
 
 
+@pytest.mark.smoke
 def test_an_acknowledged_record_is_on_every_node_and_survives_its_leader(nodes: dict[int, Node]) -> None:
     create(nodes, "orders")
     produce(nodes, "orders", range(100))

@@ -13,7 +13,7 @@ from kafka import KafkaProducer
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.node import Node
 from support.real_cluster import running_nodes
-from support.tools import Shell, Tools
+from support.tools import Shell, shared_tools
 from support.waiting import wait_until
 
 pytestmark = [pytest.mark.java, pytest.mark.xdist_group("throttled-reassignment")]
@@ -30,9 +30,8 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[int, Node]]
 
 
 @pytest.fixture(scope="module")
-def shell(nodes: dict[int, Node]) -> Iterator[Shell]:
-    with Tools() as tools:
-        yield Shell(tools, nodes[2])
+def shell(nodes: dict[int, Node]) -> Shell:
+    return Shell(shared_tools(), nodes[2])
 
 
 def fill(node: Node, topic: str) -> None:

@@ -46,6 +46,7 @@ def test_missing_java_is_reported(tools: Path) -> None:
     assert "no java on PATH" in str(apache.available())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("printed", "version"), [("1.8.0_392", 8), ("11.0.21", 11)])
 def test_an_old_java_is_named(tools: Path, printed: str, version: int) -> None:
     has_java(tools, printed)
@@ -53,12 +54,14 @@ def test_an_old_java_is_named(tools: Path, printed: str, version: int) -> None:
         apache.java()
 
 
+@pytest.mark.integration
 def test_a_java_that_does_not_run_is_named(tools: Path) -> None:
     script(tools / "java", "exit 1")
     with pytest.raises(UsageError, match="bin/java does not run"):
         apache.java()
 
 
+@pytest.mark.integration
 def test_java_home_goes_before_the_path(tools: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     has_java(tools, "17.0.1")
     home = tmp_path / "jdk"
@@ -68,6 +71,7 @@ def test_java_home_goes_before_the_path(tools: Path, tmp_path: Path, monkeypatch
     assert apache.java() == home / "bin" / "java"
 
 
+@pytest.mark.integration
 def test_missing_maven_is_reported_with_the_alternative(tools: Path) -> None:
     has_java(tools)
     with pytest.raises(UsageError, match="no mvn on PATH") as refusal:
@@ -81,6 +85,7 @@ def test_a_folder_that_is_no_distribution_is_refused(tools: Path, tmp_path: Path
         apache.artifacts(kafka_home=tmp_path)
 
 
+@pytest.mark.integration
 def test_an_unpacked_distribution_needs_no_maven(tools: Path, tmp_path: Path) -> None:
     has_java(tools)
     libs = tmp_path / "kafka" / "libs"
@@ -103,6 +108,7 @@ def maven(tools: Path, work: str) -> None:
     )
 
 
+@pytest.mark.integration
 def test_artifacts_are_fetched_once(tools: Path) -> None:
     maven(tools, 'mkdir -p "$out"; touch "$out/one.jar"; echo run >> "$(dirname "$out")/runs"')
     first, second = apache.artifacts(), apache.artifacts()
@@ -111,6 +117,7 @@ def test_artifacts_are_fetched_once(tools: Path) -> None:
     assert (apache.data_home() / apache.VERSION / "runs").read_text() == "run\n"
 
 
+@pytest.mark.integration
 def test_an_interrupted_fetch_is_begun_anew(tools: Path) -> None:
     maven(tools, 'mkdir -p "$out"; touch "$out/half.jar"; echo "[ERROR] Connection reset" >&2; exit 1')
     with pytest.raises(OperationFailed, match=r"Maven could not fetch .*Connection reset"):
@@ -127,6 +134,7 @@ def test_an_unwritable_data_folder_is_named(tools: Path, tmp_path: Path, monkeyp
         apache.artifacts()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("output", "message"),
     [
@@ -140,6 +148,7 @@ def test_reasons_of_a_failed_fetch_are_distinguished(tools: Path, output: str, m
         apache.artifacts("9.9.9")
 
 
+@pytest.mark.integration
 def test_each_fetched_file_is_reported(tools: Path) -> None:
     maven(tools, 'mkdir -p "$out"; touch "$out/one.jar"; echo "Downloaded from there: scheme://host/a/one.jar (1 kB)"')
     fetched: list[str] = []
@@ -147,6 +156,7 @@ def test_each_fetched_file_is_reported(tools: Path) -> None:
     assert fetched == ["one.jar"]
 
 
+@pytest.mark.integration
 def test_artifacts_that_are_not_whole_any_more_are_named_and_fetched_anew(tools: Path) -> None:
     maven(tools, 'mkdir -p "$out"; echo text > "$out/one.jar"; echo text > "$out/two.jar"')
     [one, two] = apache.artifacts()

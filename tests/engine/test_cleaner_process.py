@@ -15,6 +15,8 @@ from logctl.engine.log.disk import DiskFault, RealDisk
 from logctl.engine.log.log import Log, LogConfig
 from logctl.engine.storage.cleaner_process import CleanerProcess
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def process() -> Iterator[CleanerProcess]:

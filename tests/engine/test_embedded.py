@@ -21,6 +21,8 @@ from support.waiting import wait_until
 from logctl.embedded import MODES, Node
 from logctl.errors import LogctlError, OperationFailed, Unreachable, UsageError
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(autouse=True)
 def tmpdir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:

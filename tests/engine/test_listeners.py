@@ -38,6 +38,8 @@ from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic
 from logctl.wire.messages.sasl_authenticate import SaslAuthenticateRequest
 from logctl.wire.messages.sasl_handshake import SaslHandshakeRequest
 
+pytestmark = pytest.mark.integration
+
 PROTOCOLS = {
     "PLAINTEXT": "PLAINTEXT", "SSL": "SSL", "MUTUAL": "SSL", "SASL_PLAINTEXT": "SASL_PLAINTEXT", "SASL_SSL": "SASL_SSL",
 }  # fmt: skip

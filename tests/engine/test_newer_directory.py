@@ -33,6 +33,7 @@ def node(tmp_path: Path) -> Node:
     return node
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("record", "sentence"),
     [

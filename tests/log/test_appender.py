@@ -384,8 +384,7 @@ class TestWhenTheDiskRefuses:
         log.stage(batch(2, size=3000), 0, NOW)
         with pytest.raises(DiskFault):
             log.write()
-        if log.failed is None:
-            pytest.skip("this seed wrote nothing before it failed")
+        assert log.failed is not None
         assert refusal(log, batch(1)).code == errors.KAFKA_STORAGE_ERROR
         assert offsets(stored(log)) == [0, 1]
 

@@ -64,6 +64,7 @@ class Producers:
         end_transaction(log, producer_id, commit=self.random.random() < 0.6, timestamp=NOW)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_the_table_is_the_same_at_every_offset_behind_what_was_cleaned(
     tmp_path: Path, seed: int, monkeypatch: pytest.MonkeyPatch
@@ -322,6 +323,7 @@ def crashed(changes: int, *, power: bool) -> tuple[SimulatedDisk, list[Record]] 
     return None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("power", [False, True])
 def test_a_crash_at_any_point_leaves_the_old_segments_or_the_new_ones(power: bool) -> None:
     changes = 0

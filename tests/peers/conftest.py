@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 from support.engines import ENGINES, started
-from support.tools import Shell, Tools
+from support.tools import Shell, Tools, shared_tools
 
 SETTINGS = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "3"}
 
@@ -14,16 +14,15 @@ SETTINGS = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitio
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     if "shell" in metafunc.fixturenames:
         chosen = metafunc.config.getoption("--engine") or "logctl"
-        metafunc.parametrize("shell", ENGINES if chosen == "both" else [chosen], indirect=True, scope="session")
+        metafunc.parametrize("shell", ENGINES if chosen == "both" else [chosen], indirect=True, scope="package")
 
 
-@pytest.fixture(scope="session")
-def tools() -> Iterator[Tools]:
-    with Tools() as tools:
-        yield tools
+@pytest.fixture(scope="package")
+def tools() -> Tools:
+    return shared_tools()
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def shell(request: pytest.FixtureRequest, tools: Tools, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
     with started(request.param, tmp_path_factory.mktemp(f"scripts-{request.param}"), SETTINGS) as node:
         yield Shell(tools, node)

@@ -20,7 +20,7 @@ from support.scram_node import ScramNode, scram_node
 from support.script_effects import Acls, Configs, Offsets, Placement, Scene, Storage
 from support.script_lines import USES, generate
 from support.several import several_up
-from support.tools import Tools
+from support.tools import Tools, shared_tools
 
 from logctl.client.connections import Client, parse_addresses
 from logctl.client.routing import Cluster
@@ -37,8 +37,8 @@ COMPARED = {
     "kafka-reassign-partitions": (Placement, 12),
 }
 REFUSED_ON_PURPOSE = re.compile(
-    "can only be used with|not a pattern|not an IP address or CIDR range|square brackets inside|no replacement for this"
-    "|has no setting (producer_byte_rate|SCRAM)|a broker is named twice"
+    "can only be used with|not as a pattern|not an IP address or CIDR range|square brackets inside"
+    "|no replacement for this|has no setting (producer_byte_rate|SCRAM)|a broker is named twice"
 )
 """Lines of which Apache's script drops a part, or stores what can have no effect: docs/from-apache.md lists them."""
 
@@ -71,9 +71,8 @@ def new_scene(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NewScene]:
 
 
 @pytest.fixture(scope="module")
-def apache() -> Iterator[Tools]:
-    with Tools() as tools:
-        yield tools
+def apache() -> Tools:
+    return shared_tools()
 
 
 def difference(script: str, words: list[str], new_scene: NewScene, apache: Tools) -> str:

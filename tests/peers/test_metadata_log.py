@@ -11,6 +11,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, Ne
 from support.apache import apache_node, classpath, new_apache_node
 from support.controller import CLUSTER_ID, registration
 from support.metadata import OneNode, running
+from support.tools import shared_tools
 from support.waiting import wait_until
 
 from logctl.engine import apache
@@ -55,7 +56,7 @@ def test_kafka_dump_log_reads_our_log_our_snapshots_and_our_bootstrap(tmp_path: 
     assert len(files) >= 3
     files.append(tmp_path / "bootstrap.checkpoint")
     names = ",".join(str(file) for file in files)
-    dump = apache.run_tool(
+    dump = shared_tools().run(
         "org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--deep-iteration", "--files", names
     )
     assert dump.code == 0, dump.stderr
@@ -125,8 +126,9 @@ def test_apache_s_small_files_say_what_ours_would(apache_directory: Path) -> Non
     assert identity.node_id == 1
     state = decode_state((apache_directory / "__cluster_metadata-0" / "quorum-state").read_bytes())
     assert state.epoch == 1
-    [broker] = [record for batch in _batches(apache_directory) for record in batch.records if record.api_key == 0]
-    assert broker.log_dirs == [identity.directory_id]
+    records = [record for batch in _batches(apache_directory) for record in batch.records]
+    registered = {tuple(record.log_dirs) for record in records if record.api_key == 0}  # repeated after a timeout
+    assert registered == {(identity.directory_id,)}
 
 
 def test_a_directory_of_apache_s_is_used_with_all_it_has_finalized(apache_directory: Path, tmp_path: Path) -> None:

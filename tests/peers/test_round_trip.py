@@ -43,9 +43,10 @@ from support.sample_workload import (
     run_transactions,
     set_topic_config,
 )
+from support.tools import shared_tools
 from support.two_engines import Shared
 
-from logctl.engine.apache import ApacheNode, run_tool
+from logctl.engine.apache import ApacheNode
 from logctl.engine.broker.metadata.loader import DIRECTORY, load
 from logctl.engine.broker.metadata.snapshots import list_snapshots
 from logctl.engine.controller.image import Image
@@ -98,7 +99,7 @@ ANY_ACL = AclBindingFilter(
 
 
 def tool(peer: ApacheNode, name: str, *args: str) -> str:
-    done = run_tool(name, "--bootstrap-server", peer.address, *args)
+    done = shared_tools().run(name, "--bootstrap-server", peer.address, *args)
     assert done.code == 0, done.stdout + done.stderr
     return done.stdout
 

@@ -11,7 +11,7 @@ import pytest
 from support.clients import CODECS, Message, Sending, produce
 from support.clients.librdkafka import Librdkafka
 from support.node import running_node
-from support.tools import Shell
+from support.tools import Shell, shared_tools
 
 from logctl.engine.apache import ToolResult, run_tool
 
@@ -229,7 +229,7 @@ def test_kafka_dump_log_reads_what_a_node_leaves(tmp_path: Path) -> None:
 
 
 def dumped(path: Path, *how: str) -> str:
-    done = run_tool(f"{TOOLS}.DumpLogSegments", "--files", str(path), *how)
+    done = shared_tools().run("DumpLogSegments", "--files", str(path), *how)
     assert done.code == 0, done.stdout + done.stderr
     assert not re.search(r"(?i)mismatch|corrupt|exception|could not|invalid", done.stdout + done.stderr), done.stdout
     return done.stdout

@@ -27,6 +27,8 @@ from logctl.admin.playbooks.run import PlaybookFront, PlaybookRun
 from logctl.cli.local.rehearsal import RehearsedCluster, rehearse_steps, rehearsed
 from logctl.local import local_nodes
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SshServer]:

@@ -21,15 +21,25 @@ from logctl.admin.playbooks.places import ready_made_folder
 from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, read_file
 from logctl.admin.playbooks.schema import playbook_schema
 
+pytestmark = pytest.mark.integration
+
 FILES = sorted(ready_made_folder().glob("*.yaml"))
 
 
+@pytest.fixture(scope="module")
+def schema_validator():
+    schema = playbook_schema()
+    validator = jsonschema.validators.validator_for(schema)
+    validator.check_schema(schema)
+    return validator(schema)
+
+
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_it_has_no_fault_and_is_as_the_schema_says(path) -> None:
+def test_it_has_no_fault_and_is_as_the_schema_says(path, schema_validator) -> None:
     playbook = read_file(path)
     assert playbook.name == path.stem
     assert len(playbook.summary) < 120
-    jsonschema.validate(yaml.safe_load(playbook.text), playbook_schema())
+    schema_validator.validate(yaml.safe_load(playbook.text))
 
 
 def test_the_health_report_tells_brokers_and_findings(shell: PlaybookShell) -> None:
@@ -108,6 +118,7 @@ def disk_used(shell: PlaybookShell) -> float:
     return float(told)
 
 
+@pytest.mark.smoke
 def test_the_example_of_the_manual_runs(shell: PlaybookShell, name: str) -> None:
     manual = (Path(__file__).parents[2] / "docs" / "playbooks.md").read_text(encoding="utf-8")
     example = shell.home / "new-topic.yaml"

@@ -16,6 +16,8 @@ from logctl.admin.playbooks.cluster_lock import only_run_on
 from logctl.admin.playbooks.group_lock import held_by_group
 from logctl.errors import Declined
 
+pytestmark = pytest.mark.integration
+
 GROWS = """
   - change: topic create
     with: {{topics: [{name}], partitions: 2, if_not_exists: true}}

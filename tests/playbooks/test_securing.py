@@ -8,6 +8,8 @@ from support.command_runner import run_command
 from support.ports import free_ports_in_a_row
 from support.steady_load import steady_load
 
+pytestmark = pytest.mark.integration
+
 
 def logctl(*words, code=0):
     done = run_command(*words, env={**os.environ, "PASSWORD": "s3cret"})

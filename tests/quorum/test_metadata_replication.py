@@ -135,6 +135,7 @@ def test_records_of_a_newer_version_are_not_followed() -> None:
     assert room.leader is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(25))
 def test_acknowledged_records_survive_crashes_and_partitions(seed: int) -> None:
     room = Room(seed=seed, options=Options(segment_bytes=4096, snapshot_interval_bytes=3000))

@@ -261,6 +261,7 @@ def test_voters_with_different_voter_sets_report_that_and_grant_no_votes() -> No
     assert any("disagree about the voters" in line for line in room.diary)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_through_crashes_cuts_and_changes_nothing_acknowledged_is_lost(seed: int) -> None:
     room = Room(3, seed=seed, options=Options(segment_bytes=4096, snapshot_interval_bytes=3000), named=True)

@@ -85,7 +85,8 @@ class Opened:
 def unpack(release: str, folder: Path) -> None:
     """Settings, contexts and client properties hold absolute paths, which are pointed at the folder."""
     with tarfile.open(Path(__file__).with_name(release) / "data.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
+        archive.extractall(folder)
     for pattern in ("*/options.json", "*/tls/admin.properties", "home/*/config/logctl/contexts.yaml"):
         for path in folder.glob(pattern):
             path.write_bytes(path.read_bytes().replace(STORED_FOLDER, bytes(folder)))

@@ -49,7 +49,7 @@ def three(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Opened]:
         yield cluster
 
 
-pytestmark = pytest.mark.xdist_group("released-data")
+pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("released-data")]
 
 
 @pytest.fixture(params=["one", "three"])

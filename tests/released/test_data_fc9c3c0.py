@@ -12,7 +12,7 @@ from logctl.admin.contexts.inventory import inventory
 
 RELEASE = "fc9c3c0"
 COMPACTED, SECURED = "127.0.0.1:9594", "127.0.0.1:9595"
-pytestmark = pytest.mark.xdist_group("released-data-fc9c3c0")
+pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("released-data-fc9c3c0")]
 
 
 @pytest.fixture(scope="module")

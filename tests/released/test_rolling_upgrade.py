@@ -11,7 +11,7 @@ from support.steady_load import steady_load
 from logctl.engine.config.authorizer_settings import STANDARD
 
 RELEASE = "fc9c3c0"
-pytestmark = [pytest.mark.timeout(300), pytest.mark.xdist_group("rolling upgrade")]
+pytestmark = [pytest.mark.integration, pytest.mark.timeout(300), pytest.mark.xdist_group("rolling upgrade")]
 
 
 @pytest.fixture(scope="module")

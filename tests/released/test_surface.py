@@ -14,13 +14,15 @@ import pytest
 
 HERE: Final = Path(__file__).parent
 RELEASES: Final = {path.parent.name: json.loads(path.read_bytes()) for path in sorted(HERE.glob("*/surface.json"))}
-pytestmark = pytest.mark.xdist_group("released-surface")
+pytestmark = [pytest.mark.integration, pytest.mark.xdist_group("released-surface")]
 
 ON_PURPOSE: Final = {
     "record offsets: --time: default": "max-timestamp as before; latest on a cluster that refuses max-timestamp",
     "user create: --mechanism: default": "the enabled SCRAM mechanisms; SCRAM-SHA-256 as before where none is",
     "user alter: --mechanism: default": "every mechanism that the user has, so that the old password stops working",
     "node install: --run-as: default": "an installed node keeps its user; a new node runs as logctl, as before",
+    "playbook_facts: cluster: moving": "null in place of a wrong 0 where the cluster does not report reassignments",
+    "playbook_facts: topics: size_bytes": "null in place of a wrong 0 where no broker reports sizes",
     "--log-format: default": "a folder remembers the format that its nodes were started with; text where it has none",
     "--pattern: default": "literal as before, but a name such as ord* is refused unless --pattern says what it means",
     "--resource-pattern-type: default": "another spelling of --pattern",

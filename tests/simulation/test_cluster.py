@@ -46,22 +46,25 @@ def play(seed: int, minutes: float = MINUTES) -> SimulatedCluster:
     return cluster
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + SEEDS))
 def test_three_nodes_hold_every_invariant(seed: int) -> None:
     sends, polls = history(play(seed).ledger)
     assert not check(sends, polls)
 
 
+@pytest.mark.integration
 def test_three_nodes_give_the_same_trace_for_a_seed() -> None:
     """Also where the order of sets and dictionaries differs from process to process."""
     command = [sys.executable, "-m", "logctl.engine.simulation", "--seed", "3", "--nodes", "3", "--minutes", "0.1"]
     traces = {
-        subprocess.run(command, env={**os.environ, "PYTHONHASHSEED": seed}, capture_output=True).stdout
+        subprocess.run(command, env={**os.environ, "PYTHONHASHSEED": seed}, capture_output=True, check=True).stdout
         for seed in ("1", "2")
     }
     assert len(traces) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("plant", PLANTED, ids=lambda plant: plant.__name__)
 def test_a_bug_planted_into_a_cluster_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     first_seed = ALL[plant]

@@ -431,6 +431,7 @@ EVENT_WEIGHTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(FIRST_SEED, FIRST_SEED + SEEDS))
 def test_nothing_flushed_is_lost_and_nothing_else_is_found(seed: int) -> None:
     world = World(seed)

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
 from support.held import entries
 from support.scripted_cluster import NodeNetwork, Script, ScriptedCluster
 
@@ -63,6 +64,7 @@ def come_and_go(cluster: Connected, names: Iterator[str]) -> Script:
         yield lambda deleted=deleted: deleted
 
 
+@pytest.mark.slow
 def test_deleted_topics_leave_nothing_in_memory() -> None:
     cluster = Connected()
     grown: list[Counter[str]] = []

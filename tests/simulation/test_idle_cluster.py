@@ -114,6 +114,7 @@ CHANGES: list[Callable[[ScriptedCluster], Script]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", CHANGES, ids=lambda change: change.__name__)
 def test_an_idle_cluster_sends_only_heartbeats_and_waiting_fetches(
     change: Callable[[ScriptedCluster], Script], monkeypatch: pytest.MonkeyPatch

@@ -46,6 +46,7 @@ def test_every_invariant_holds(seed: int) -> None:
     assert not check(sends, polls)
 
 
+@pytest.mark.integration
 def test_the_trace_is_the_same_for_a_seed() -> None:
     """Also where the order of sets and dictionaries differs from process to process."""
     command = [sys.executable, "-m", "logctl.engine.simulation", "--seed", "3", "--events", "12"]
@@ -56,6 +57,7 @@ def test_the_trace_is_the_same_for_a_seed() -> None:
     assert len(traces) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("plant", PLANTED, ids=lambda plant: plant.__name__)
 def test_a_planted_bug_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     first_seed = BUGS[plant]

@@ -13,8 +13,9 @@ from logctl.engine.simulation.storage import StorageSimulation
 MINUTES = 0.3
 ATTEMPTS = 30
 SEEDS = [
-    *((1, seed) for seed in range(4)),
-    *((3, seed) for seed in range(2)),
+    (1, 0),
+    (3, 0),
+    *(pytest.param(nodes, seed, marks=pytest.mark.slow) for nodes, seed in ((1, 1), (1, 2), (1, 3), (3, 1))),
     pytest.param(1, 51, id="a stop on a full disk"),
     pytest.param(1, 452, id="an empty segment whose name was never synced"),
     pytest.param(1, 646, id="retention after a producer snapshot was lost"),
@@ -32,6 +33,7 @@ def test_every_invariant_holds(nodes: int, seed: int) -> None:
         raise
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("plant", STORAGE, ids=lambda plant: plant.__name__)
 def test_a_planted_bug_violates_its_invariant(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     first_seed, invariant = STORAGE[plant]

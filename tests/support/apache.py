@@ -17,11 +17,16 @@ from logctl.engine import apache
 from logctl.errors import LogctlError
 
 HEAP = "512m"
+QUICK_FLAGS = (
+    "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmn32m", "-XX:-UsePerfData",
+    "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", "-Xlog:disable",
+)  # fmt: skip
 _IMPATIENT = {
     "group.initial.rebalance.delay.ms": "0",
     "group.consumer.assignor.offload.enable": "false",  # an assignment is there when the heartbeat is answered
     "broker.session.timeout.ms": "2000",  # until it ends, a killed broker may not register again
     "broker.heartbeat.interval.ms": "500",
+    "log.cleaner.dedupe.buffer.size": "8388608",
 }
 _DATA_HOME = os.environ.get("XDG_DATA_HOME")
 """As it was when the tests began: a test may point XDG_DATA_HOME elsewhere, the artifacts stay where they are."""
@@ -29,7 +34,9 @@ _DATA_HOME = os.environ.get("XDG_DATA_HOME")
 
 def classpath() -> str:
     """Apache's jars for `java -cp`; the test is skipped with the reason when they cannot be had."""
-    return skip_without(apache.classpath)
+    jars = skip_without(apache.classpath)
+    os.environ.setdefault("KAFKA_JVM_PERFORMANCE_OPTS", " ".join(_quick_flags(jars)))  # for Apache's tools
+    return jars
 
 
 def skip_without(fetch_jars: Callable[[], str]) -> str:
@@ -53,9 +60,13 @@ def _attempt(fetch_jars: Callable[[], str]) -> str | LogctlError:
 def quick_jvm() -> tuple[str, ...]:
     """Flags for a JVM that does not live long: it compiles little, and takes its classes from an archive if there is
     one."""
-    archive = archive_of(apache.java(), classpath())
+    return _quick_flags(classpath())
+
+
+def _quick_flags(jars: str) -> tuple[str, ...]:
+    archive = archive_of(apache.java(), jars)
     shared = (f"-XX:SharedArchiveFile={archive}",) if archive.exists() else ()
-    return "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *shared
+    return *QUICK_FLAGS, *shared
 
 
 def quick_environment() -> dict[str, str]:
@@ -77,11 +88,24 @@ def apache_node(
     node.jvm_flags = (*node.jvm_flags, *jvm_flags)
     node.voters_in_log = voters_in_log
     with _original_data_home():
+        _format(node)
         node.start()
     try:
         yield node
     finally:
         node.stop()
+
+
+def _format(node: apache.ApacheNode) -> None:
+    """Run kafka-storage in the shared JVM, which saves two seconds a node."""
+    from support.tools import shared_tools
+
+    if not node.is_formatted:
+        node.write_files()
+        options = ["-t", apache.new_cluster_id(), "-c", str(node.paths.properties)]
+        options += ["--standalone"] if node.voters_in_log else []
+        done = shared_tools().run("kafka.tools.StorageTool", "format", *options)
+        assert done.code == 0, done.stdout + done.stderr
 
 
 def new_apache_node(

@@ -22,7 +22,7 @@ def archive_of(java: Path, classpath: str) -> Path:
 
 
 def main() -> None:
-    from support.apache import apache_node, classpath
+    from support.apache import classpath, new_apache_node
 
     from logctl.engine import apache
 
@@ -31,8 +31,10 @@ def main() -> None:
         return
     with tempfile.TemporaryDirectory(dir=archive.parent) as scratch:
         made = Path(scratch) / "classes"
-        with apache_node(Path(scratch) / "node", jvm_flags=(f"-XX:ArchiveClassesAtExit={made}",)):
-            pass
+        node = new_apache_node(Path(scratch) / "node")
+        node.jvm_flags = (*node.jvm_flags, f"-XX:ArchiveClassesAtExit={made}")
+        node.start(timeout_s=180)
+        node.stop(timeout_s=180)  # the JVM writes the archive at its end
         made.rename(archive)
 
 

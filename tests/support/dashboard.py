@@ -17,10 +17,8 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from io import StringIO
 from typing import Any
 
-from rich.console import Console
 from textual import events
 
 from logctl.admin.contexts.target import ClusterTarget, approach
@@ -87,7 +85,7 @@ class Dashboard:
 
     def text(self) -> str:
         """What is on the screen, without styles."""
-        return self._on_loop(lambda: _console_of(self.app).export_text(styles=False))
+        return self._on_loop(lambda: _text_of(self.app))
 
     def picture(self) -> str:
         """The screen as SVG."""
@@ -105,7 +103,7 @@ class Dashboard:
         deadline = time.monotonic() + WAIT_TIMEOUT_S
         while not holds(screen := self.text()):
             assert time.monotonic() < deadline, f"waited for {what}; the screen is\n{screen}"
-            time.sleep(0.02)
+            time.sleep(0.05)
         return screen
 
     # -- the thread ----------------------------------------------------------------------------------------------------
@@ -151,11 +149,9 @@ class Dashboard:
         return self._call(run)
 
 
-def _console_of(app: DashboardApp) -> Console:
-    width, height = app.size
-    console = Console(width=width, height=height, file=StringIO(), force_terminal=True, record=True, safe_box=False)
-    console.print(app.screen._compositor.render_update(full=True, screen_stack=app._background_screens))
-    return console
+def _text_of(app: DashboardApp) -> str:
+    update = app.screen._compositor.render_update(full=True, screen_stack=app._background_screens)
+    return "\n".join("".join(strip.text for strip in line) for line in update.strips)
 
 
 @contextmanager

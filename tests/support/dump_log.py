@@ -11,9 +11,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-from support.apache import classpath
-
-from logctl.engine import apache
+from support.tools import shared_tools
 
 SMALL_FILES: Final = (".index", ".timeindex", ".txnindex", ".snapshot")
 DECODERS: Final = {
@@ -38,9 +36,8 @@ _COMPLAINTS: Final = (
 
 def dump(files: Iterable[Path], *how: str) -> str:
     """What the tool reads in the files; it must have nothing to complain of."""
-    classpath()
     names = ",".join(map(str, files))
-    result = apache.run_tool("org.apache.kafka.tools.DumpLogSegments", "--deep-iteration", *how, "--files", names)
+    result = shared_tools().run("DumpLogSegments", "--deep-iteration", *how, "--files", names)
     assert result.code == 0, result.stderr
     said = result.stdout + result.stderr
     wrong = [line for line in said.splitlines() if any(complaint in line for complaint in _COMPLAINTS)]

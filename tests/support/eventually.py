@@ -12,8 +12,8 @@ Seen = TypeVar("Seen")
 def settles(look: Callable[[], Seen], wanted: Seen, timeout_s: float = 20.0) -> None:
     """Look until `wanted` is seen; when time is up, fail with the difference that is left."""
     deadline = time.monotonic() + timeout_s
-    seen = look()
+    seen, pause_s = look(), 0.05
     while seen != wanted and time.monotonic() < deadline:
-        time.sleep(0.05)
-        seen = look()
+        time.sleep(pause_s)
+        seen, pause_s = look(), min(pause_s * 1.5, 0.3)
     assert seen == wanted, f"{seen!r} instead of {wanted!r}"

@@ -23,7 +23,7 @@ from types import TracebackType
 from typing import Any
 
 import pytest
-from support.apache import classpath
+from support.apache import QUICK_FLAGS, classpath, quick_jvm
 
 from logctl.engine import apache
 
@@ -38,7 +38,8 @@ def compile_java(sources: Sequence[Path]) -> Path:
     target = _cache() / digest.hexdigest()[:16]
     if not target.is_dir():
         with tempfile.TemporaryDirectory(dir=_cache()) as scratch:
-            command = [compiler, "-Xlint:all,-processing", "-Werror", "-cp", jars, "-d", scratch]
+            command = [compiler, *(f"-J{flag}" for flag in QUICK_FLAGS), "-proc:none", "-Xlint:all", "-Werror"]
+            command += ["-cp", jars, "-d", scratch]
             done = subprocess.run([*command, *map(str, sources)], capture_output=True, text=True, check=False)
             assert done.returncode == 0, done.stderr
             shutil.copytree(scratch, f"{scratch}.whole")
@@ -54,8 +55,8 @@ def java_command(main_class: str, classes: Path, *args: str, heap: str = "256m")
     guard = shutil.which("setpriv")
     return [
         *([guard, "--pdeathsig", "KILL"] if guard else []),
-        str(apache.java()), f"-Xmx{heap}", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
-        "-cp", os.pathsep.join([str(classes), classpath()]), main_class, *args,
+        str(apache.java()), f"-Xmx{heap}", *quick_jvm(),
+        "-cp", os.pathsep.join([classpath(), str(classes)]), main_class, *args,
     ]  # fmt: skip
 
 

@@ -10,12 +10,15 @@ half of the line is written (`torn`); or it is `interrupted` there, as by Ctrl-C
 
 from __future__ import annotations
 
+import gc
 import json
 import os
+import pkgutil
 import signal
 import subprocess
 import sys
 from collections.abc import Mapping
+from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
@@ -64,12 +67,13 @@ class KillableCommands:
 
 
 def _serve() -> None:
+    import logctl.admin
     import logctl.admin.catalogue.topic
-    import logctl.admin.topics.changes
-    import logctl.cli.audit
-    import logctl.cli.shell.change
-    import logctl.cli.shell.registered  # noqa: F401
 
+    for module in pkgutil.walk_packages(logctl.admin.__path__, "logctl.admin."):
+        import_module(module.name)
+    import_module("logctl.cli.main").whole()
+    gc.freeze()  # a collection in a forked command would copy every page
     for line in sys.stdin:
         child = os.fork()
         if child == 0:

@@ -25,6 +25,8 @@ from logctl.local.local_nodes import stop
 
 START_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = 30.0
+_PARENT_PIPE, _ = os.pipe()
+"""Closes when this process ends, so an interrupted test run leaves no node behind."""
 
 
 class Node:
@@ -61,7 +63,7 @@ class Node:
         self.folder.mkdir(parents=True, exist_ok=True)
         entries = local_entries(self.log_dir, self.port, self._node_id)
         entries += [ConfigFileEntry(name, value, f"-c {name}") for name, value in self.settings.items()]
-        self._process = start_detached(entries, self.diary_path)
+        self._process = start_detached(entries, self.diary_path, parent_pipe=_PARENT_PIPE)
         try:
             for _ in self._process.events(START_TIMEOUT_S):
                 pass

@@ -69,11 +69,11 @@ def keeps_the_trigger_of_a_removed_replica(patch: pytest.MonkeyPatch) -> None:
 
 
 STORAGE: dict[Plant, tuple[int, str]] = {
-    keeps_the_checkpoints_of_a_deleted_topic: (0, "early"),
-    trusts_the_max_timestamp_of_a_producer: (0, "early"),
-    finishes_a_round_of_a_log_that_moves: (0, "clean"),
-    removes_the_last_segment_file: (0, "offsets"),
-    keeps_the_trigger_of_a_removed_replica: (0, "fault"),
+    keeps_the_checkpoints_of_a_deleted_topic: (20, "early"),
+    trusts_the_max_timestamp_of_a_producer: (1, "early"),
+    finishes_a_round_of_a_log_that_moves: (2, "clean"),
+    removes_the_last_segment_file: (3, "offsets"),
+    keeps_the_trigger_of_a_removed_replica: (3, "fault"),
 }
 """Each with the seed from which on it is looked for on one node, and the invariant that it violates."""
 

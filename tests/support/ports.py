@@ -13,7 +13,8 @@ import socket
 import tempfile
 from pathlib import Path
 
-FIRST, LAST = 25000, 32000
+FIRST, LAST = 11000, 19000
+"""`logctl up` puts the quorum's ports 10,000 higher, and those must be below the kernel's range (32768) too."""
 
 _reservations: dict[int, int] = {}
 """Port -> descriptor of the locked file, open as long as this process lives."""

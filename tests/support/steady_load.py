@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from support.waiting import wait_until
 
-_PAUSE_S = 0.01
+_PAUSE_S = 0.04
 
 
 @contextmanager

@@ -1,13 +1,14 @@
 """Apache's command line tools, all in one JVM: a start of Java costs more than what most of them do.
 
-    with Tools() as tools:
-        shell = Shell(tools, node)
-        shell.ask("TopicCommand", "--list")     what it said; it must have succeeded
-        shell.run("TopicCommand", ...)          exit code and all it said
+    shell = Shell(shared_tools(), node)
+    shell.ask("TopicCommand", "--list")     the output; the tool must succeed
+    shell.run("TopicCommand", ...)          exit code and output
 """
 
 from __future__ import annotations
 
+import atexit
+from functools import cache
 from pathlib import Path
 from types import TracebackType
 from typing import Final
@@ -23,22 +24,34 @@ CONSUMER_GROUPS: Final = "consumer.group.ConsumerGroupCommand"
 
 
 class Tools:
-    def __init__(self) -> None:
-        self._program = JavaProgram("ApacheTools", compile_java([SOURCE]))
+    """The JVM starts on first use, and again after `close`."""
+
+    _program: JavaProgram | None = None
 
     def run(self, name: str, *args: str, stdin: str = "") -> ToolResult:
-        main = name if name.startswith("kafka.") else PACKAGE + name
+        main = name if name.startswith(("kafka.", PACKAGE)) else PACKAGE + name
+        self._program = self._program or JavaProgram("ApacheTools", compile_java([SOURCE]))
         done = self._program.ask({"main": main, "args": args, "stdin": stdin})
         return ToolResult(done["code"], done["out"], done["err"])
 
     def close(self) -> None:
-        self._program.close()
+        if self._program:
+            self._program.close()
+            self._program = None
 
     def __enter__(self) -> Tools:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, value: BaseException | None, tb: TracebackType | None) -> None:
         self.close()
+
+
+@cache
+def shared_tools() -> Tools:
+    """The JVM that all tests of a worker use."""
+    tools = Tools()
+    atexit.register(tools.close)
+    return tools
 
 
 class Shell:

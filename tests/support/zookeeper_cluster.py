@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
+from support.apache import QUICK_FLAGS
 from support.waiting import wait_until
 
 from logctl import folders
@@ -99,7 +100,7 @@ class ZooKeeperCluster:
         file = self._folder / f"{name}.properties"
         file.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         guard = ["setpriv", "--pdeathsig", "KILL"] if shutil.which("setpriv") else []
-        jvm = [apache.java(), "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", self._classpath]
+        jvm = [apache.java(), "-Xmx256m", *QUICK_FLAGS, "-cp", self._classpath]
         with (self._folder / f"{name}.log").open("ab") as log:
             self._processes[name] = subprocess.Popen([*guard, *jvm, main_class, file], stdout=log, stderr=log)
 

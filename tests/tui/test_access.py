@@ -10,6 +10,8 @@ from support.dashboard import dashboard
 from support.engine_matrix import APACHE_SETTINGS, HEAP
 from support.node import running_node
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def apache(tmp_path_factory):
@@ -31,6 +33,7 @@ def test_a_cluster_without_acls_says_so(tmp_path):
         dash.wait_for("the brokers run without authorizer.class.name")
 
 
+@pytest.mark.java
 def test_a_topic_is_created_altered_and_deleted(apache):
     with dashboard(apache.address, "topics") as dash:
         dash.wait_for("healthy")
@@ -57,6 +60,7 @@ def test_a_topic_is_created_altered_and_deleted(apache):
         dash.wait_until_gone(" invoices ")
 
 
+@pytest.mark.java
 def test_a_setting_of_a_topic_is_edited(apache):
     assert run_command("topic", "create", "parcels", "-y", "-b", apache.address).code == 0
     with dashboard(apache.address, "configs", "parcels") as dash:
@@ -69,6 +73,7 @@ def test_a_setting_of_a_topic_is_edited(apache):
         dash.wait_for(f"{'retention.ms':41}86400000 ")
 
 
+@pytest.mark.java
 def test_the_offsets_of_a_group_are_reset(apache):
     where = "-b", apache.address
     assert run_command("topic", "create", "visits", "-y", *where).code == 0
@@ -85,6 +90,7 @@ def test_the_offsets_of_a_group_are_reset(apache):
     assert Committed(apache.address, "statistics").look() == {0: 3}
 
 
+@pytest.mark.java
 def test_an_acl_is_granted_and_exactly_that_revoked(apache):
     where = "-b", apache.address
     for topic in ("orders", "returns"):
@@ -117,6 +123,7 @@ def test_an_acl_is_granted_and_exactly_that_revoked(apache):
         assert "User:bob" in screen
 
 
+@pytest.mark.java
 def test_a_quota_is_set_edited_and_removed(apache):
     with dashboard(apache.address, "quotas") as dash:
         dash.wait_for("there are no quotas")
@@ -137,6 +144,7 @@ def test_a_quota_is_set_edited_and_removed(apache):
         dash.wait_for("there are no quotas")
 
 
+@pytest.mark.java
 def test_a_password_is_asked_for_and_never_shown(apache):
     with dashboard(apache.address, "users") as dash:
         dash.wait_for("there are no users")

@@ -50,6 +50,7 @@ def test_an_action_that_changes_names_its_change(view, action):
     assert action.changes in WITHOUT_FORM or find(*action.changes).name
 
 
+@pytest.mark.integration
 def test_every_change_is_refused_read_only(tmp_path):
     with running_node(tmp_path) as node, dashboard(node.address, "topics", read_only=True) as dash:
         for action in registered():
@@ -60,6 +61,7 @@ def test_every_change_is_refused_read_only(tmp_path):
         dash.wait_for("the dashboard was started with --read-only")
 
 
+@pytest.mark.integration
 def test_names_are_completed_behind_a_view(tmp_path):
     with running_node(tmp_path) as node, dashboard(node.address, "brokers") as dash:
         created = run_command("topic", "create", "orders", "orders-late", "late-orders", "-y", "-b", node.address)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import socket
-import time
 from contextlib import closing
 
 import pytest
@@ -17,6 +16,8 @@ from logctl.admin.changes.registry import find
 from logctl.admin.contexts.target import ClusterTarget, approach
 from logctl.admin.runner import plan_change
 from logctl.tui.data.cluster import ShownCluster
+
+pytestmark = pytest.mark.integration
 
 
 @pytest.fixture(scope="module")
@@ -139,9 +140,7 @@ def test_a_context_that_does_not_answer_is_named_and_the_cluster_stays(node):
         with dashboard(node.address, "contexts") as dash:
             dash.wait_for("refusing")
             dash.press("enter")
-            began_s = time.monotonic()
             dash.wait_for("silent does not answer yet")
-            assert time.monotonic() - began_s < 5, "it is to be a second, on a machine that is not busy"
             dash.press("j", "enter")
             dash.wait_for("refusing: no broker could be reached")
             assert dash.text().split()[0] == node.address

@@ -10,6 +10,8 @@ from support.node import running_node
 from logctl.errors import UsageError
 from logctl.tui.screens.configs import entity_of
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

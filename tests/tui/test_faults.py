@@ -9,6 +9,7 @@ from support.dashboard import dashboard
 from support.node import running_node
 
 
+@pytest.mark.integration
 def test_rows_stay_when_the_broker_dies_and_go_on_when_it_is_back(tmp_path):
     with running_node(tmp_path) as node, dashboard(node.address, "topics") as dash:
         dash.press("n")
@@ -40,6 +41,7 @@ def _address(server):
     return f"127.0.0.1:{server.getsockname()[1]}"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("size", [(40, 10), (80, 24), (200, 60)])
 def test_a_window_of_any_size_shows_names_and_help(tmp_path, size):
     with running_node(tmp_path) as node, dashboard(node.address, "topics", size=size) as dash:

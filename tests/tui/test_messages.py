@@ -9,8 +9,9 @@ from support.dashboard import dashboard
 from support.filled_topics import fill
 from support.node import running_node
 
+pytestmark = pytest.mark.integration
+
 LARGEST_BYTES = 20 << 20
-STALL_MS = 200
 
 
 @pytest.fixture(scope="module")
@@ -176,19 +177,25 @@ def test_a_read_only_context_browses_and_writes_no_copy(node):
         dash.wait_for("Copy to a topic: the dashboard was started with --read-only")
 
 
-def test_large_records_do_not_stall_the_screen(node):
+def open_large_records(node):
+    """Returns the screen of the record of 10 MB, and the longest stall for tests/bench/dash_large_records.py."""
     large = [(b"%d" % size, b'{"text": "' + b"\xc3\xa4" * (size // 2) + b'"}') for size in (1_000_000, 10_000_000)]
     fill(node.address, "large", [*large, (b"small", b"s")], max_message_bytes=str(LARGEST_BYTES))
     with dashboard(node.address, "messages", "large") as dash:
         dash.wait_for("all records")
         dash.stall_ms = 0.0
         dash.press("up", "enter")
-        dash.wait_for("showing the first 1,024 KiB of 9,766; export the record to see all")
+        screen = dash.wait_for("showing the first")
         dash.press("b")
         dash.wait_for("offset 0")
         dash.wait_for("json")
         dash.press("pagedown", "end")
-        assert dash.stall_ms < STALL_MS
+        return screen, dash.stall_ms
+
+
+def test_a_large_record_is_shown_up_to_a_limit(node):
+    screen, _ = open_large_records(node)
+    assert "showing the first 1,024 KiB of 9,766; export the record to see all" in screen
 
 
 def test_text_of_a_record_stays_text_and_columns_stay_in_place(node):

@@ -15,6 +15,8 @@ from logctl.tui.data.store import ReadingStore
 from logctl.tui.screens.overview import Overview
 from logctl.tui.widgets.overview_body import sparkline
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

@@ -7,6 +7,8 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.node import running_node
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

@@ -7,6 +7,7 @@ from rich.cells import cell_len
 from support.pictures import SHOWN, replayed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(80, 24), (120, 40), (200, 60)], ids=str)
 @pytest.mark.parametrize("name", SHOWN)
 def test_a_screen_fits_its_terminal(name, size):
@@ -25,6 +26,7 @@ def test_the_lag_has_room_at_80_columns():
     assert reports.split()[1:4] == ["Empty", "642", "29"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("theme", ["textual-dark", "textual-light", "ansi-dark", "ansi-light"])
 def test_a_theme_shows_the_same_text(theme):
     with replayed("groups", theme=theme) as dash:

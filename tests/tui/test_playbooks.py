@@ -8,6 +8,8 @@ from support.node import running_node
 
 from logctl.folders import config_home
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):

@@ -12,6 +12,8 @@ import termios
 import pytest
 from support.node import running_node
 
+pytestmark = pytest.mark.integration
+
 DASH = [sys.executable, "-m", "logctl", "dash"]
 
 
@@ -72,6 +74,7 @@ def test_a_terminal_that_cannot_be_drawn_on_is_named():
     assert terminal.process.wait() == 2
 
 
+@pytest.mark.smoke
 def test_the_terminal_is_as_before_after_quitting(node):
     terminal = Terminal("-b", node.address, "topics")
     terminal.until("healthy")

@@ -249,6 +249,7 @@ def array_paths(cls: StructType, version: int) -> Iterator[list[Any]]:
                 yield from ([entry, *path] for path in array_paths(inner, version))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.name)
 def test_the_heaviest_element_is_within_the_stated_bound(kind: Kind) -> None:
     """A small element weighs at most 512 bytes as an object, a large one at most 32 times its own size."""

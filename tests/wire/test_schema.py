@@ -105,6 +105,7 @@ def test_every_api_is_found_by_key_and_by_name() -> None:
         assert api.request.versions == api.response.versions
 
 
+@pytest.mark.integration
 def test_nothing_is_loaded_or_compiled_before_it_is_needed() -> None:
     """Naming an API must not cost the import of ninety modules."""
     script = (

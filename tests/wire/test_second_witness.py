@@ -27,6 +27,7 @@ SINCE_4_4 = {18: 5, 28: 6, 42: 3, 88: 1, 89: 1, 93: 0, 94: 0}
 KNOWN = [api for api in API.values() if api.key < OWN_KEYS and SINCE_4_4.get(api.key) != 0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("api", KNOWN, ids=lambda api: api.name)
 def test_requests_and_responses_are_understood_alike(api: Api) -> None:
     for kind in KINDS:

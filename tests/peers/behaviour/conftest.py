@@ -13,24 +13,18 @@ one engine. All tests of a cluster run in one process, so that each cluster is s
 from __future__ import annotations
 
 import functools
-import gc
 import itertools
 import os
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 from support.clients.java import Java
 from support.command_runner import CommandResult, hold_to_schema, run_command
 from support.engine_matrix import OF_ENGINE, OURS, OURS3, MatrixCluster, ReferenceClients, start_cluster
-from support.tools import Tools
-
-HERE = Path(__file__).parent
-FORGOTTEN_SOCKETS = r"ignore:.*<socket\.socket .*laddr=\('0\.0\.0\.0', \d+\)>:pytest.PytestUnraisableExceptionWarning"
-"""kafka-python forgets to close a socket whose connection was refused (seen in 3.0.12)."""
+from support.tools import shared_tools
 
 Logctl = Callable[..., CommandResult]
 
@@ -41,7 +35,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     names = OF_ENGINE[metafunc.config.getoption("--engine") or "both"]
     for mark in metafunc.definition.iter_markers("clusters"):
         names = tuple(name for name in names if name in mark.args)
-    metafunc.parametrize("cluster_name", [_parameter(name) for name in names], scope="session")
+    metafunc.parametrize("cluster_name", [_parameter(name) for name in names], scope="package")
 
 
 def _parameter(name: str) -> object:
@@ -49,20 +43,7 @@ def _parameter(name: str) -> object:
     return pytest.param(name, marks=(pytest.mark.xdist_group(f"cluster-{name}"), *needs))
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    for item in items:
-        if item.path.is_relative_to(HERE):
-            item.add_marker(pytest.mark.filterwarnings(FORGOTTEN_SOCKETS))
-
-
-@pytest.fixture(autouse=True)
-def _forgotten_things_are_found_here() -> Iterator[None]:
-    """Collect what a client left open during its own test, so that the warning does not fail another one."""
-    yield
-    gc.collect()
-
-
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def cluster_name() -> str:
     raise AssertionError("tests are parametrised with their cluster")
 
@@ -92,9 +73,10 @@ def _cluster_of(item: pytest.Item) -> str:
 def _end(name: str) -> None:
     if name in _running:
         _running.pop(name)[1].close()
+        shared_tools().close()  # some tools leave admin clients open, which would reconnect without end
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def clusters(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], MatrixCluster]]:
     """Running clusters by name, started on first use, shared by the tests of a process."""
 
@@ -110,38 +92,30 @@ def clusters(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str
         _end(name)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def cluster(cluster_name: str, clusters: Callable[[str], MatrixCluster]) -> MatrixCluster:
     return clusters(cluster_name)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def references() -> Iterator[Callable[[MatrixCluster], ReferenceClients]]:
     """Reference clients by cluster. Their two JVMs are started on first use, once in a process."""
     made: dict[str, ReferenceClients] = {}
     with ExitStack() as at_the_end:
-        tools = _once(lambda: at_the_end.enter_context(Tools()))
-        clients = _once(lambda: at_the_end.enter_context(closing(Java())))
+        clients = functools.cache(lambda: at_the_end.enter_context(closing(Java())))
 
         def call(cluster: MatrixCluster) -> ReferenceClients:
             if cluster.name not in made:
                 closed_with_cluster = _running[cluster.name][1]
                 made[cluster.name] = closed_with_cluster.enter_context(
-                    closing(ReferenceClients(cluster, tools, clients))
+                    closing(ReferenceClients(cluster, shared_tools, clients))
                 )
             return made[cluster.name]
 
         yield call
 
 
-Made = TypeVar("Made")
-
-
-def _once(make: Callable[[], Made]) -> Callable[[], Made]:
-    return functools.cache(make)
-
-
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def reference(cluster: MatrixCluster, references: Callable[[MatrixCluster], ReferenceClients]) -> ReferenceClients:
     return references(cluster)
 

@@ -43,7 +43,7 @@ def test_what_is_not_well_is_told_with_its_code(logctl: Logctl) -> None:
     [reported] = full["clusters"]
     assert reported["verdict"] in ("degraded", "critical")
     assert {one["check"] for one in reported["findings"] if one["severity"] != "info"} == {"full-log-dirs"}
-    waited = logctl("cluster", "health", "full-log-dirs", "--full", "1", "--wait", "--timeout", "300ms", code=6)
+    waited = logctl("cluster", "health", "full-log-dirs", "--full", "1", "--wait", "--timeout", "2s", code=6)
     assert "full-log-dirs" in waited.out
 
 

@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections.abc import Callable
 
+import pytest
 from confluent_kafka import Producer
 from support.clients.librdkafka import SILENCE
 from support.command_runner import CommandResult
@@ -37,6 +38,7 @@ def own_settings(logctl: Logctl, name: str) -> dict[str, str]:
     return {key: value for key, value in found.items() if key in (*OWN, "segment.ms")}
 
 
+@pytest.mark.smoke
 def test_a_topic_is_compacted_on_demand(logctl: Logctl, fresh: Fresh, cluster: MatrixCluster) -> None:
     name = fresh("table")
     table(logctl, name)

@@ -136,15 +136,17 @@ def test_a_move_is_shown_and_is_no_outage(logctl: Logctl, moving: str) -> None:
 def test_a_partition_moves_and_nothing_is_left_of_it(logctl: Logctl, fresh: Fresh, reference: ReferenceClients) -> None:
     topic = fresh("moving")
     logctl("topic", "create", topic, "--replica-assignment", "1:2")
+    logctl("partition", "unthrottle", "-y")  # of earlier tests on this cluster
     logctl("partition", "move", f"{topic}:0", "--to", "2,3", "--throttle", "50MiB", "-y")
     assert "Replicas: 2,3" in reference.script("kafka-topics", "--describe", "--topic", topic)
     moves = logctl("partition", "moves", "-o", "json").json
     assert topic not in str(moves)
     assert "nothing to do" in logctl("partition", "cancel-move", f"{topic}:0", "-y").err
-    logctl("partition", "unthrottle", "-y")  # other tests share the cluster
+    assert "throttled.replicas" not in reference.script("kafka-topics", "--describe", "--topic", topic)
     assert "nothing to do" in logctl("partition", "unthrottle", "-y").err
 
 
+@pytest.mark.smoke
 @only("ours3", "apache3")
 def test_replicas_move_from_the_broker_that_holds_too_many(logctl: Logctl, fresh: Fresh) -> None:
     topic = fresh("Piled")

@@ -10,9 +10,10 @@ import pytest
 from support.apache import new_apache_node
 from support.command_runner import CommandResult
 from support.engine_matrix import APACHE, APACHE3, OURS, OURS3, MatrixCluster, ReferenceClients, only
+from support.tools import shared_tools
 from support.waiting import wait_until
 
-from logctl.engine.apache import ApacheNode, run_tool
+from logctl.engine.apache import ApacheNode
 
 Logctl = Callable[..., CommandResult]
 
@@ -26,7 +27,7 @@ def second(cluster: MatrixCluster, logctl: Logctl, tmp_path: Path) -> Iterator[A
     node.node_id, node.cluster_id, node.roles, node.voters_in_log = 2, reported["name"], ("controller",), True
     node.write_files()
     format_ = "kafka.tools.StorageTool", "format", "--no-initial-controllers"
-    made = run_tool(*format_, "-t", node.cluster_id, "-c", str(node.paths.properties))
+    made = shared_tools().run(*format_, "-t", node.cluster_id, "-c", str(node.paths.properties))
     assert made.code == 0, made.stderr
     with node:
         yield node

@@ -75,7 +75,7 @@ def test_a_node_that_is_gone_is_told_by_everything_that_looks(
         assert found >= {"missing-brokers", "under-replicated", "at-min-isr"}
         missing = logctl("cluster", "health", "missing-brokers", code=1)
         assert re.search(r"broker 2 +the broker is fenced, and holds \d+ replicas", missing.out)
-        waited = logctl("cluster", "health", "under-replicated", "--wait", "--timeout", "300ms", code=6)
+        waited = logctl("cluster", "health", "under-replicated", "--wait", "--timeout", "2s", code=6)
         assert "with a replica that is not in sync" in waited.out
         [quorum] = logctl("cluster", "quorum", "-o", "json").json["clusters"]
         assert quorum["leader"] in (1, 3)

@@ -41,6 +41,7 @@ def examples_for(cluster: str) -> Iterator[Example]:
                 yield Example(command, (int(code), *([0] if sometimes else [])), tuple(shown))
 
 
+@pytest.mark.smoke
 @only(OURS, APACHE)
 def test_commands_print_what_is_shown(cluster: MatrixCluster, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(home)

@@ -108,7 +108,10 @@ class KafkaPythonConsumer:
         coordinator = self._consumer._coordinator
         if coordinator.rejoining:
             coordinator.request_rejoin()
-        found = self._consumer.poll(timeout_ms=int(timeout_s * 1000))
+        try:
+            found = self._consumer.poll(timeout_ms=int(timeout_s * 1000))
+        except kafka.errors.KafkaConnectionError:
+            return []  # 3.0.12 raises when it looks for the coordinator while the only broker is down
         return [(one.partition, one.offset, one.value) for records in found.values() for one in records]
 
     def commit(self, positions: Mapping[int, int]) -> None:
