@@ -82,7 +82,8 @@ class KerberosDialogue:
                 return self._context.step(token) or b""
             self._context.unwrap(token)
             self._has_chosen = True
-            return self._context.wrap(_NO_SECURITY_LAYER, False).message
+            reply: bytes | None = self._context.wrap(_NO_SECURITY_LAYER, False).message
+            return reply
         except (GSSError, GeneralError) as error:
             raise AccessDenied(f"the broker did not prove its Kerberos identity: {_reason(error)}") from None
 
@@ -125,7 +126,7 @@ class KerberosServer:
             if not self._context.complete or proof:  # `complete` raises the error of the step
                 return proof or b""
         self._has_offered = True
-        return self._context.wrap(_NO_SECURITY_LAYER, False).message
+        return bytes(self._context.wrap(_NO_SECURITY_LAYER, False).message)
 
     def _finish(self, token: bytes) -> bytes:
         if self._context.unwrap(token).message[:1] != _NO_SECURITY_LAYER[:1]:
