@@ -22,7 +22,11 @@ from support.java import compile_java, java_command
 pytestmark = pytest.mark.java
 
 PROGRAM = Path(__file__).parent / "java" / "AdminCalls.java"
-SETTINGS = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "3"}
+SETTINGS = {
+    "group.initial.rebalance.delay.ms": "0",
+    "log.cleaner.dedupe.buffer.size": "8388608",
+    "offsets.topic.num.partitions": "3",
+}
 MADE_UP = {
     "clusterId", "consumerId", "finalizedFeaturesEpoch", "getCurrentReplicaLogDir", "highWatermark",
     "lastCaughtUpTimestamp", "lastFetchTimestamp", "lastTimestamp", "logEndOffset", "port", "producerId", "topicId",
