@@ -64,7 +64,7 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
     if config.option.file_or_dir:
         return 0
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return min(cores + 1 if _runs_quick_set(config) else 2 * cores + 1, MAX_WORKERS)
+    return min(cores + 1 if _runs_quick_set(config) else 2 * cores, MAX_WORKERS)
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:

@@ -38,11 +38,18 @@ def roles(logctl: Logctl) -> dict[int, str]:
     return {one["id"]: one["role"] for one in reported["replicas"]}
 
 
+def is_caught_up_observer(logctl: Logctl, node_id: int) -> bool:
+    """A node is listed from its first fetch on, but can become a voter only after it has reached the log's end."""
+    [reported] = logctl("cluster", "quorum", "-o", "json").json["clusters"]
+    observers = [replica for replica in reported["replicas"] if replica["role"] == "observer"]
+    return any(replica["id"] == node_id and replica["lag_ms"] is not None for replica in observers)
+
+
 @only(APACHE)
 def test_a_vote_is_given_taken_away_and_given_back(
     logctl: Logctl, reference: ReferenceClients, second: ApacheNode, home: Path
 ) -> None:
-    wait_until(lambda: roles(logctl).get(2) == "observer", "the second controller to follow")
+    wait_until(lambda: is_caught_up_observer(logctl, 2), "the second controller to catch up")
     config = str(second.paths.properties)
     assert "no controller listener was given for node 2" in logctl("cluster", "quorum-add", "2", code=2).err
     preview = logctl("cluster", "quorum-add", "--config", config, "--dry-run")
@@ -80,7 +87,7 @@ def test_voters_that_are_fixed_stay(logctl: Logctl) -> None:
 @only(OURS3)
 def test_one_of_three_gives_its_vote_away_and_gets_it_back(logctl: Logctl, reference: ReferenceClients) -> None:
     logctl("cluster", "quorum-remove", "3", "-y")
-    wait_until(lambda: roles(logctl).get(3) == "observer", "it to follow without a vote")
+    wait_until(lambda: is_caught_up_observer(logctl, 3), "node 3 to follow without a vote")
     assert '"id": 3' not in _voters_of(reference.script("kafka-metadata-quorum", "describe", "--status"))
     logctl("audit", "undo", "last")
     assert roles(logctl)[3] != "observer"
