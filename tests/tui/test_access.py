@@ -21,7 +21,7 @@ def apache(tmp_path_factory):
 
 def carry_out(dash, title: str) -> None:
     """Confirm the change whose preview is coming, and close it."""
-    dash.wait_for("go ahead")
+    dash.wait_for("y go ahead")
     dash.press("y")
     dash.wait_for(f"{title}: done")
     dash.press("enter")

@@ -213,12 +213,12 @@ class JobScreen(Dialog[None]):
         answer = self.query_one("#answer", Input)
         answer.display = self._types
         answer.password = job.state is JobState.ASKING
-        asked = job.question if job.state is JobState.ASKING else f"type {self._name_to_type} to go ahead"
-        answer.placeholder = neutral(asked)
         if self._types:
+            asked = job.question if job.state is JobState.ASKING else f"type {self._name_to_type} to go ahead"
+            answer.placeholder = neutral(asked)
             answer.focus()
         elif self.focused is answer or self.focused is None:
-            self.query_one(VerticalScroll).focus()
+            self.set_focus(self.query_one(VerticalScroll))  # at once, or the hidden field would take the next key
 
     @property
     def _name_to_type(self) -> str:
