@@ -143,7 +143,8 @@ def set_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dead
     """Refuses rates that have changed since the plan was made: the last step would overwrite them with older ones."""
     claim = ThrottleClaim(**arguments["claim"])
     rate, edits = str(claim.bytes_per_s), {}
-    for entity, now in claim.settings(cluster, deadline).items():
+    earlier = claim.settings(cluster, deadline)
+    for entity, now in earlier.items():
         before = claim.rates[entity.name] if entity.kind == "broker" else {}
         if not arguments["replaces"] and any(now[name] not in (text, rate) for name, text in before.items()):
             raise StalePlan(
@@ -151,7 +152,27 @@ def set_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dead
             )
         edits[entity] = dict.fromkeys(before, rate)
     apply_edits(cluster, edits, deadline, dry)
+    if arguments["replaces"] and not dry:
+        _await_replacement(cluster, claim, earlier, deadline)
     return {claim.resource: None}
+
+
+def _await_replacement(cluster: Cluster, claim: ThrottleClaim, earlier: ThrottleSettings, deadline: Deadline) -> None:
+    """Brokers show a change late, and the first wave would take the replaced rate for an operator's new choice."""
+
+    def other_rates(settings: ThrottleSettings) -> set[tuple[str, str | None]]:
+        rates = {name: values[RATES[0]] for (kind, name), values in settings.items() if kind == "broker"}
+        replaced = (broker for broker in rates if RATES[0] in claim.rates[broker])
+        return {(broker, rates[broker]) for broker in replaced if rates[broker] != str(claim.bytes_per_s)}
+
+    backoff = Backoff()
+    while stale := other_rates(earlier) & other_rates(claim.settings(cluster, deadline)):
+        backoff.pause(deadline)
+        if deadline.expired:
+            raise OperationFailed(
+                f"broker {min(stale)[0]} still reports the throttle of an earlier reassignment",
+                "check the broker with `logctl cluster health`, then repeat the command",
+            )
 
 
 def restore_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
