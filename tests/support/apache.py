@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 import pytest
@@ -81,11 +81,9 @@ def apache_node(
     *,
     heap: str = HEAP,
     voters_in_log: bool = False,
-    jvm_flags: Sequence[str] = (),
 ) -> Iterator[apache.ApacheNode]:
     """A running Apache Kafka broker in `directory`, stopped at the end and gone even if the test run is killed."""
     node = new_apache_node(directory, settings, heap=heap)
-    node.jvm_flags = (*node.jvm_flags, *jvm_flags)
     node.voters_in_log = voters_in_log
     with _original_data_home():
         _format(node)
