@@ -22,6 +22,7 @@ SHARED = {"logctl", "logctl.errors", "logctl.extras", "logctl.files", "logctl.fo
 SHARED |= {"logctl.jvm"}
 SECRETS = {"logctl.security.secret_sources", "logctl.security.secrets"}
 UNITS = {"logctl.amounts", "logctl.durations"}
+CLIENT_LIBRARIES = {"logctl.client", "logctl.schemas", "logctl.sql", "logctl.wire", "logctl.security"}
 
 # A module belongs to the longest matching package. It may import that package and the listed ones, with subpackages.
 ARROWS = {
@@ -75,9 +76,10 @@ ARROWS = {
     "logctl.engine": {"logctl.wire", "logctl.security", *SHARED},
     "logctl.client": {"logctl", "logctl.wire", "logctl.security", "logctl.errors", *UNITS},
     "logctl.schemas": {"logctl.errors", "logctl.extras"},
-    "logctl.services": {"logctl.client", "logctl.schemas", "logctl.wire", "logctl.security", *SHARED, *UNITS},
-    "logctl.admin": {"logctl.client", "logctl.schemas", "logctl.wire", "logctl.security", *SHARED, *UNITS},
-    "logctl.cli": {"logctl.admin", "logctl.services", "logctl.client", "logctl.tui", *SHARED, *UNITS},
+    "logctl.sql": {"logctl.wire", "logctl.errors", "logctl.extras", *UNITS},
+    "logctl.services": {*CLIENT_LIBRARIES, *SHARED, *UNITS},
+    "logctl.admin": {*CLIENT_LIBRARIES, *SHARED, *UNITS},
+    "logctl.cli": {"logctl.admin", "logctl.services", "logctl.client", "logctl.sql", "logctl.tui", *SHARED, *UNITS},
     "logctl.tui": {"logctl.admin", "logctl.client", "logctl.errors", *SECRETS, *UNITS},
     # An embedded node starts the engine, and resets it between tests over the protocol.
     "logctl.embedded": {"logctl.engine", "logctl.admin", "logctl.client", "logctl.services", "logctl.wire", *SHARED},

@@ -1,0 +1,1 @@
+"""SQL over records, on DuckDB: parsing, planning and computing. No network, no cluster."""

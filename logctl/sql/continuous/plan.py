@@ -1,0 +1,110 @@
+"""Streams, tables and the plan of a continuous query, as data. Both engines run the same plan.
+
+A query has these stages, in this order, and may lack any but the first and the last:
+
+    source -> join -> where -> group_by and window -> aggregates -> having -> output
+
+Before grouping, expressions name the source's columns as `l."NAME"` and the joined relation's as `r."NAME"`. Both also
+have ROWTIME (BIGINT, ms), ROWPARTITION and ROWOFFSET. After grouping they name only `g0`, `g1`, ... (the values of
+`group_by`), `a0`, `a1`, ... (the aggregates) and, with a window, "WINDOWSTART" and "WINDOWEND" (BIGINT, ms).
+
+Types are written as DuckDB writes them: BOOLEAN, INTEGER, BIGINT, DOUBLE, DECIMAL(p,s), VARCHAR, BLOB, DATE, TIME,
+TIMESTAMP, T[], MAP(VARCHAR, T) and STRUCT("NAME" T, ...).
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+if TYPE_CHECKING:
+    from sqlglot import exp
+
+RelationKind = Literal["STREAM", "TABLE"]
+JoinKind = Literal["INNER", "LEFT", "FULL"]
+AggregateFunction = Literal["COUNT", "SUM", "AVG", "MIN", "MAX", "EARLIEST_BY_OFFSET", "LATEST_BY_OFFSET"]
+DataFormat = Literal["NONE", "KAFKA", "JSON", "DELIMITED", "JSON_SR", "AVRO", "PROTOBUF"]
+
+
+class SqlColumn(NamedTuple):
+    name: str
+    type: str
+    is_key: bool = False
+
+
+class SqlRelation(NamedTuple):
+    """A stream or table. `timestamp_column`: gives ROWTIME, in place of the record's timestamp; `timestamp_format`: its
+    Java pattern if it is text. `window_size_ms`: each key ends with the start of a window of this size."""
+
+    name: str
+    kind: RelationKind
+    topic: str
+    columns: tuple[SqlColumn, ...]
+    key_format: DataFormat = "KAFKA"
+    value_format: DataFormat = "JSON"
+    timestamp_column: str | None = None
+    timestamp_format: str | None = None
+    window_size_ms: int | None = None
+
+    @property
+    def key_columns(self) -> tuple[SqlColumn, ...]:
+        return tuple(column for column in self.columns if column.is_key)
+
+    @property
+    def value_columns(self) -> tuple[SqlColumn, ...]:
+        return tuple(column for column in self.columns if not column.is_key)
+
+
+class SqlExpression(NamedTuple):
+    """`sql`: DuckDB's text, with KSQL's meaning. `tree`: as parsed, with resolved names and types, for Flink."""
+
+    sql: str
+    type: str
+    tree: exp.Expression | None = None
+
+
+class StreamJoin(NamedTuple):
+    """Rows match if their keys are equal and not null. If `right` is a stream, its ROWTIME must also lie between
+    `before_ms` before and `after_ms` after the left row's."""
+
+    right: SqlRelation
+    kind: JoinKind
+    left_key: SqlExpression
+    right_key: SqlExpression
+    before_ms: int = 0
+    after_ms: int = 0
+    grace_ms: int = 0
+
+
+class TimeWindow(NamedTuple):
+    """Windows start at multiples of `advance_ms` since 1970. A tumbling window advances by its size."""
+
+    size_ms: int
+    advance_ms: int
+    grace_ms: int
+
+
+class AggregateCall(NamedTuple):
+    """`argument`: None for COUNT(*). `type`: of the result."""
+
+    function: AggregateFunction
+    argument: SqlExpression | None
+    type: str
+
+
+class QueryPlan(NamedTuple):
+    """`outputs`: an expression for each column of `sink`. The sink of a push query has no name and no topic."""
+
+    source: SqlRelation
+    sink: SqlRelation
+    outputs: tuple[SqlExpression, ...]
+    join: StreamJoin | None = None
+    where: SqlExpression | None = None
+    group_by: tuple[SqlExpression, ...] = ()
+    window: TimeWindow | None = None
+    aggregates: tuple[AggregateCall, ...] = ()
+    having: SqlExpression | None = None
+    emit_final: bool = False
+
+    @property
+    def inputs(self) -> tuple[SqlRelation, ...]:
+        return (self.source,) if self.join is None else (self.source, self.join.right)
