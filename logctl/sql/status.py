@@ -1,0 +1,74 @@
+"""What the SQL service reports about each continuous query, and the names under which a query runs. No heavy imports.
+
+The status topic is compacted and has one partition. A record's key is the query's id, and its value is JSON. The
+service writes a record when the state changes, and as a heartbeat. It deletes the key when the query is gone.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import Final, Literal, NamedTuple, get_args
+
+STATUS_TOPIC: Final = "_logctl_sql_status"
+HEARTBEAT_INTERVAL_MS: Final = 5_000
+STALE_AFTER_MS: Final = 30_000
+_VERSION: Final = 1
+
+QueryState = Literal["starting", "rebuilding", "running", "waiting", "paused", "failed", "stopped"]
+"""`waiting`: an obstacle that may pass, such as a missing right or leader; the service keeps trying. `failed`: the
+query cannot go on until an operator acts. `stopped`: the instance has left the query, and another may take it."""
+
+
+def query_group(query_id: str) -> str:
+    """The group that has the query's offsets. The transactional id is the same text."""
+    return f"logctl-sql-{query_id}"
+
+
+class QueryStatus(NamedTuple):
+    """The counters cover the query's whole life. `first_unreadable`: partition, offset and reason, as text. `problem`
+    and `advice` explain the states waiting and failed."""
+
+    id: str
+    state: QueryState
+    instance: str = ""
+    updated_ms: int = 0
+    records_per_s: float = 0.0
+    read: int = 0
+    written: int = 0
+    late: int = 0
+    unreadable: int = 0
+    first_unreadable: str | None = None
+    failed_rows: int = 0
+    state_rows: int = 0
+    watermark_ms: int | None = None
+    problem: str | None = None
+    advice: str | None = None
+
+    def is_stale(self, now_ms: int) -> bool:
+        """Whether no instance looks after the query: its instance has stopped, or the heartbeats have."""
+        return self.state == "stopped" or now_ms - self.updated_ms > STALE_AFTER_MS
+
+
+def status_record(status: QueryStatus) -> tuple[bytes, bytes]:
+    """Key and value."""
+    return status.id.encode(), json.dumps({"version": _VERSION, **status._asdict()}).encode()
+
+
+def parse_status(value: bytes | None) -> QueryStatus | None:
+    """None for a tombstone, and for a record that is not a status of this version. Unknown fields are ignored."""
+    try:
+        fields = json.loads(value or b"")
+        if fields["version"] != _VERSION:
+            return None
+        status = QueryStatus(**{name: fields[name] for name in QueryStatus._fields if name in fields})
+    except (ValueError, TypeError, KeyError, RecursionError):
+        return None
+    counts = (status.updated_ms, status.read, status.written, status.late, status.unreadable, status.failed_rows)
+    is_valid = (
+        status.state in get_args(QueryState)
+        and all(isinstance(text, str) for text in (status.id, status.instance))
+        and all(isinstance(text, str | None) for text in (status.first_unreadable, status.problem, status.advice))
+        and all(isinstance(count, int) for count in (*counts, status.state_rows, status.watermark_ms or 0))
+        and isinstance(status.records_per_s, int | float)
+    )
+    return status if is_valid else None
