@@ -188,6 +188,7 @@ def _target(given: ClusterTarget, record: JournalledPlan) -> ClusterTarget:
     given = given._replace(
         registry=given.registry or services.get("registry"),
         connect=given.connect or services.get("connect"),
+        flink=given.flink or services.get("flink"),
         broker_optional=bool(services),
     )
     if given.bootstrap is not None or given.context is not None:

@@ -18,7 +18,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.local.services import DEFAULT_IDENTITIES, LocalService, all_services, remembered_services
 
-_IDENTITY_NAMES: Final = {"registry": "topic", "connect": "group"}
+_IDENTITY_NAMES: Final = {"registry": "topic", "connect": "group", "flink": "service"}
 
 
 def local_urls(kind: ServiceKind, cluster: Cluster, approach: Approach, deadline: Deadline) -> list[str]:
@@ -99,6 +99,6 @@ def restart_hint(service: LocalService) -> str:
     words = ["logctl", service.kind, "run", *cluster, "--name", service.name]
     if port := urlsplit(service.url).port:
         words += ["--port", str(port)]
-    if service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
+    if service.kind != "flink" and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
         words += ["--topic", service.identity] if service.kind == "registry" else ["-c", f"group.id={service.identity}"]
     return f"start it with `{shlex.join(words)} --detach` and any other options that it had, {forget}"

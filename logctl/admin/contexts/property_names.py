@@ -22,7 +22,7 @@ sasl.oauthbearer.token.endpoint.url https.ca.location logctl.oauth.token.command
 aws.instance.metadata
 """
 _OF_SERVICES: Final = ("url", "basic.auth.user.info", *(name for name in _USED.split() if "ssl." in name))
-_SERVICE_PREFIXES: Final = ("schema.registry.", "connect.")
+_SERVICE_PREFIXES: Final = ("schema.registry.", "connect.", "flink.")
 USED: Final = frozenset((*_USED.split(), *(prefix + name for prefix in _SERVICE_PREFIXES for name in _OF_SERVICES)))
 """What logctl itself acts on."""
 
@@ -124,5 +124,6 @@ def near(name: str) -> list[str]:
     """Known names that look like `name`, the likeliest first."""
     import difflib
 
-    used = [known for known in USED if known.startswith(_SERVICE_PREFIXES) == name.startswith(("sch", "conn"))]
+    is_of_service = name.startswith(("sch", "conn", "fli"))
+    used = [known for known in USED if known.startswith(_SERVICE_PREFIXES) == is_of_service]
     return difflib.get_close_matches(name, used, 3, 0.75) or difflib.get_close_matches(name, KNOWN_ELSEWHERE, 3, 0.8)

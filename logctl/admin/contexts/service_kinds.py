@@ -22,7 +22,8 @@ class ServiceKind(NamedTuple):
 
 REGISTRY: Final = ServiceKind("registry", "schema registry", "schema.registry.", "http://registry:8081")
 CONNECT: Final = ServiceKind("connect", "Connect cluster", "connect.", "http://connect:8083")
-KINDS: Final = {kind.name: kind for kind in (REGISTRY, CONNECT)}
+FLINK: Final = ServiceKind("flink", "Flink SQL gateway", "flink.", "http://flink:8083")
+KINDS: Final = {kind.name: kind for kind in (REGISTRY, CONNECT, FLINK)}
 
 
 class NoService(UsageError):

@@ -1,8 +1,8 @@
-"""The schema registry and the Connect cluster of a session: their addresses, their logins, and a client for each.
+"""The schema registry, Connect cluster and Flink gateway of a session: their addresses, their logins, and a client for each.
 
 The address comes from the first of these that names one; several URLs are separated by commas:
 
-    --registry, --connect > -X > LOGCTL_REGISTRY_URL, LOGCTL_CONNECT_URL > --command-config > the context
+    --registry, --connect, --flink > -X > LOGCTL_REGISTRY_URL and so on > --command-config > the context
     > a service that runs on this machine for the same cluster (`local_services`)
 
 A login (password or client certificate) is sent only to the URLs of its own source. That of a context never goes to an
@@ -19,7 +19,7 @@ from urllib.parse import urlsplit
 
 from logctl.admin.contexts.properties import Given, MergedProperties, from_file, from_flags, tls_settings
 from logctl.admin.contexts.property_names import ALIASES
-from logctl.admin.contexts.service_kinds import CONNECT, KINDS, REGISTRY, NoService, ServiceKind
+from logctl.admin.contexts.service_kinds import CONNECT, FLINK, KINDS, REGISTRY, NoService, ServiceKind
 from logctl.admin.contexts.target import Approach, ClusterTarget, of_context
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -76,6 +76,8 @@ def served_cluster_id(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -
     target, approach = _origin(cluster)
     expected = None if approach.context is None else approach.context.cluster_id
     service = service_of(cluster, kind, deadline)
+    if kind is FLINK:  # a gateway belongs to no Kafka cluster
+        return expected
     if kind is REGISTRY and (expected is None or service_settings(kind, target, approach).of_context):
         return expected
     found = service.call("GET", "/" if kind is CONNECT else "/v1/metadata/id", deadline).document

@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
 
 class ClusterTarget(NamedTuple):
-    """The cluster that the flags name, and how to connect to it; None where not given. `registry`, `connect`: the
-    URLs of its services (services.py). `broker_optional`: the command can work with a service alone.
+    """The cluster that the flags name, and how to connect to it; None where not given. `registry`, `connect`, `flink`:
+    the URLs of its services (services.py). `broker_optional`: the command can work with a service alone.
     `is_temporary`: a demo or a rehearsal, which must not reach the services that the environment names."""
 
     bootstrap: str | None = None
@@ -39,6 +39,7 @@ class ClusterTarget(NamedTuple):
     connect: str | None = None
     broker_optional: bool = False
     is_temporary: bool = False
+    flink: str | None = None
 
 
 class Approach(NamedTuple):

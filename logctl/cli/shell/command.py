@@ -56,10 +56,12 @@ CONNECTION_FLAGS: Final[Flags] = {
 _SERVICE_FLAGS: Final[Flags] = {
     "registry_url": (options.RegistryUrl, None),
     "connect_url": (options.ConnectUrl, None),
+    "flink_url": (options.FlinkUrl, None),
 }
 _SERVICE_USERS: Final = {
     "registry_url": ("schema", "record", "audit", "playbook", "state", "cluster health"),
     "connect_url": ("connector", "audit", "playbook", "state", "cluster health"),
+    "flink_url": ("sql", "query"),
 }
 """The flag of a service -> the nouns and commands that have it."""
 _BROKER_OPTIONAL: Final = ("schema", "connector")
@@ -305,6 +307,7 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
         common.get("registry_url"),
         common.get("connect_url"),
         common["broker_optional"],
+        flink=common.get("flink_url"),
     )
 
 

@@ -53,6 +53,14 @@ ConnectUrl = Annotated[
         help="Connect workers. Default: LOGCTL_CONNECT_URL, the context's connect.url, or a local worker.",
     ),
 ]
+FlinkUrl = Annotated[
+    str | None,
+    typer.Option(
+        "--flink",
+        metavar="URL",
+        help="Flink SQL gateway. Default: LOGCTL_FLINK_URL, the context's flink.url, or a local gateway.",
+    ),
+]
 Timeout = Annotated[
     str, typer.Option("--timeout", metavar="DURATION", help="Time limit for the whole command: 500ms, 30s, 2m.")
 ]

@@ -1,0 +1,1 @@
+"""SQL statements for every front end: questions, definitions and push queries."""

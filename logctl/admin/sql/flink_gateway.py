@@ -1,0 +1,153 @@
+"""A session of Flink's SQL gateway, over its REST API."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.contexts.service_kinds import FLINK
+from logctl.admin.contexts.services import service_of
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
+from logctl.security.http_json import JsonService
+from logctl.security.secrets import HIDDEN
+
+_POLL_S: Final = 0.05
+_CLOSE_S: Final = 5.0
+_REASON_CHARACTERS: Final = 500
+_HANDLE: Final = re.compile(r"[0-9a-fA-F-]{1,64}")
+_NEXT_PAGE: Final = re.compile(r"/result/(\d+)")
+_CAUSE: Final = re.compile(r"^(?:Caused by: )?([\w.$]+(?:Exception|Error))(?:: (.*))?$", re.MULTILINE)
+
+
+class FlinkPage(NamedTuple):
+    """A part of a result. `rows`: the kind (INSERT, UPDATE_BEFORE, UPDATE_AFTER, DELETE) and the fields of each row.
+    `columns`: the name and Flink's description of the type; empty while the statement is being planned."""
+
+    rows: list[tuple[str, list[Any]]]
+    columns: list[tuple[str, dict[str, Any]]]
+    is_last: bool
+
+
+class FlinkOperation:
+    """A statement that the gateway has accepted."""
+
+    def __init__(self, session: FlinkSession, path: str) -> None:
+        self._session = session
+        self._path = path
+        self._token = 0
+
+    def next_page(self, deadline: Deadline) -> FlinkPage:
+        """Does not wait for rows. Raises OperationFailed with Flink's reason if the statement has failed."""
+        document = self._session.call("GET", f"{self._path}/result/{self._token}?rowFormat=JSON", deadline)
+        try:
+            results, following = document.get("results") or {}, _NEXT_PAGE.search(document.get("nextResultUri") or "")
+            rows = [(row["kind"], list(row["fields"])) for row in results.get("data") or ()]
+            columns = [(column["name"], column["logicalType"]) for column in results.get("columns") or ()]
+            is_last = document["resultType"] == "EOS" or following is None
+        except (KeyError, TypeError, AttributeError):
+            raise self._session.not_a_gateway() from None
+        self._token = int(following[1]) if following else self._token
+        return FlinkPage(rows, columns, is_last)
+
+    def pages(self, deadline: Deadline) -> Iterator[FlinkPage]:
+        """Up to the last page. Raises DeadlineExceeded and Cancelled."""
+        while True:
+            page = self.next_page(deadline)
+            yield page
+            if page.is_last:
+                return
+            if not page.rows and not page.columns:
+                deadline.pause(_POLL_S)
+            if deadline.cancelled:
+                raise Cancelled("cancelled while Flink was carrying out a statement")
+            if deadline.left_s < 2 * _POLL_S:
+                raise DeadlineExceeded(
+                    f"Flink did not finish a statement {deadline.limit}",
+                    "see `logctl query list` for the outcome, and allow more time with --timeout",
+                )
+
+
+class FlinkSession:
+    """A context manager. The tables of a session end with it; the jobs of its INSERT statements go on.
+
+    `secrets`: texts in the statements that no error may show."""
+
+    def __init__(
+        self, service: JsonService, settings: Mapping[str, str], deadline: Deadline, secrets: Collection[str] = ()
+    ) -> None:
+        self._service = service
+        self._secrets = sorted(secrets, key=len, reverse=True)
+        opened = self.call("POST", "/v2/sessions", deadline, {"sessionName": "logctl", "properties": dict(settings)})
+        self._path = f"/v2/sessions/{self._handle(opened, 'sessionHandle')}"
+
+    def __enter__(self) -> FlinkSession:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Also cancels the jobs of SELECT statements. The gateway ends an idle session itself."""
+        with suppress(LogctlError):
+            self._service.close()  # an interrupted request may have left its response unread
+            self._service.call("DELETE", self._path, Deadline(_CLOSE_S), repeatable=True)
+
+    def start(self, statement: str, deadline: Deadline) -> FlinkOperation:
+        accepted = self.call("POST", f"{self._path}/statements", deadline, {"statement": statement})
+        return FlinkOperation(self, f"{self._path}/operations/{self._handle(accepted, 'operationHandle')}")
+
+    def execute(self, statement: str, deadline: Deadline) -> list[list[Any]]:
+        """The rows of a statement that ends by itself."""
+        return [fields for page in self.start(statement, deadline).pages(deadline) for _, fields in page.rows]
+
+    def call(self, method: str, path: str, deadline: Deadline, body: object = None) -> dict[str, Any]:
+        response = self._service.call(method, path, deadline, body)
+        errors = response.document.get("errors") if isinstance(response.document, dict) else None
+        if not response.ok and isinstance(errors, list) and response.status != 404:
+            raise OperationFailed(
+                f"Flink failed: {decisive_cause(self._concealed(chr(10).join(map(str, errors))))}",
+                f"the log of the gateway at {self._service.url} has the details (`logctl service logs` for a local one)",
+            )
+        if not response.ok or not isinstance(response.document, dict):
+            raise self.not_a_gateway(f" ({response.status} {response.reason})")
+        return response.document
+
+    def not_a_gateway(self, status: str = "") -> OperationFailed:
+        return OperationFailed(
+            f"{self._service.url} does not respond like a Flink SQL gateway{status}",
+            "give the URL of the SQL gateway's REST endpoint, not that of the JobManager",
+        )
+
+    def _handle(self, document: Mapping[str, Any], name: str) -> str:
+        handle = document.get(name)
+        if not isinstance(handle, str) or not _HANDLE.fullmatch(handle):
+            raise self.not_a_gateway()
+        return handle
+
+    def _concealed(self, text: str) -> str:
+        for secret in self._secrets:
+            text = text.replace(secret, HIDDEN)
+        return text
+
+
+def gateway_of(cluster: Cluster, deadline: Deadline) -> JsonService:
+    """Raises the errors of `service_of`, and UsageError."""
+    service = service_of(cluster, FLINK, deadline)
+    if len(service.urls) > 1:
+        raise UsageError(
+            f"several Flink SQL gateways are named: {', '.join(service.urls)}",
+            "name one URL: a session exists only on the gateway that opened it",
+        )
+    return service
+
+
+def decisive_cause(trace: str) -> str:
+    """The innermost exception of a Java stack trace that has a message."""
+    causes = [(name.rpartition(".")[2], message.strip()) for name, message in _CAUSE.findall(trace)]
+    name, message = next((cause for cause in reversed(causes) if cause[1]), causes[-1] if causes else ("", ""))
+    text = f"{message} ({name})" if message else name or trace.strip().partition("\n")[0]
+    return text if len(text) <= _REASON_CHARACTERS else f"{text[:_REASON_CHARACTERS]}..."

@@ -1,0 +1,1 @@
+"""Plans and questions as the text of Flink SQL. Pure functions."""
