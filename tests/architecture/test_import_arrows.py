@@ -51,6 +51,7 @@ ARROWS = {
     "logctl.security": {"logctl.extras", "logctl.wire", "logctl.files", "logctl.errors"},
     "logctl.engine.log": {
         "logctl.fsync",
+        "logctl.wire.record_columns",
         "logctl.wire.records",
         "logctl.wire.checksum",
         "logctl.wire.compression",

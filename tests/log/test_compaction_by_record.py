@@ -9,10 +9,10 @@ from support.compaction import clean
 from support.logs import NOW, append, open_log, stored
 from support.plain_compaction import check_cleaned, last_offsets, what_stays
 
-from logctl.engine.log.compaction import columns
 from logctl.engine.log.compaction.offset_map import OffsetMap, hash_keys
 from logctl.engine.log.log import LogConfig
 from logctl.engine.simulation.disk import SimulatedDisk
+from logctl.wire import record_columns as columns
 from logctl.wire.compression import NAMES
 from logctl.wire.records import HEADER_BYTES, InvalidRecord, NewRecord, build_batch
 

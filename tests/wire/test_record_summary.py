@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from logctl.engine.log.compaction import columns
+from logctl.wire import record_columns as columns
 from logctl.wire.records import HEADER_BYTES, InvalidRecord, NewRecord, build_batch, read_header, summarize_records
 
 

@@ -14,10 +14,9 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from logctl.engine.log.compaction import columns as record_columns
-from logctl.engine.log.compaction.columns import Columns, Flags, Numbers
-from logctl.wire import compression, records
+from logctl.wire import compression, record_columns, records
 from logctl.wire.checksum import crc32c
+from logctl.wire.record_columns import Columns, Flags, Numbers
 from logctl.wire.records import HEADER_BYTES, BatchHeader
 
 Buffer = bytes | bytearray | memoryview

@@ -33,7 +33,6 @@ import numpy as np
 from logctl.engine.log import transaction_index
 from logctl.engine.log.compaction import batch_filter
 from logctl.engine.log.compaction.batch_filter import Buffer, FoundBatch, read_together
-from logctl.engine.log.compaction.columns import Columns, Flags, Numbers
 from logctl.engine.log.compaction.offset_map import FURTHEST, OffsetMap, hash_keys
 from logctl.engine.log.compaction.plan import CleanedGroup, CleaningPlan, CleaningStats, DamagedSegment, SegmentRange
 from logctl.engine.log.compaction.transactions import CleanedTransactions
@@ -44,6 +43,7 @@ from logctl.engine.log.scrub import Suspicion
 from logctl.engine.log.segment import MAX_RELATIVE_OFFSET, Segment
 from logctl.wire import records
 from logctl.wire.errors import INVALID_CONFIG, WireError
+from logctl.wire.record_columns import Columns, Flags, Numbers
 from logctl.wire.records import LENGTH_PREFIX_BYTES, BatchHeader
 
 _WRITTEN_AT_ONCE_BYTES: Final = 1 << 20

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from logctl.engine.log.compaction.columns import Columns, Flags, Numbers
+from logctl.wire.record_columns import Columns, Flags, Numbers
 
 SLOT_BYTES: Final = 16
 FURTHEST: Final = (1 << 32) - 2
