@@ -9,6 +9,9 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from logctl.wire import record_columns
+from logctl.wire.records import BatchHeader
+
 
 class BinaryColumn(NamedTuple):
     """Row i is `data[bounds[i] : bounds[i + 1]]`, or null where `is_present[i]` is false."""
@@ -22,6 +25,23 @@ class BinaryColumn(NamedTuple):
         bounds = np.cumsum([0, *(len(row or b"") for row in rows)], dtype=np.int64)
         data = np.frombuffer(b"".join(row or b"" for row in rows), np.uint8)
         return cls(bounds, data, np.array([row is not None for row in rows], np.bool_))
+
+    @classmethod
+    def gathered(cls, data: NDArray[np.uint8], starts: NDArray[np.int64], lengths: NDArray[np.int64]) -> BinaryColumn:
+        """A copy of ranges of `data` that ascend and do not overlap. Length -1 is null."""
+        sizes = np.maximum(lengths, 0)
+        bounds = np.zeros(len(starts) + 1, np.int64)
+        np.cumsum(sizes, out=bounds[1:])
+        if not bounds[-1]:
+            return cls(bounds, np.zeros(0, np.uint8), lengths >= 0)
+        runs = np.empty(2 * len(starts), np.int64)
+        runs[0], runs[2::2], runs[1::2] = starts[0], starts[1:] - (starts + sizes)[:-1], sizes
+        is_copied = np.repeat(np.tile(np.array([False, True]), len(starts)), runs)
+        return cls(bounds, data[: len(is_copied)][is_copied], lengths >= 0)
+
+    def selected(self, is_kept: NDArray[np.bool_]) -> BinaryColumn:
+        lengths = np.where(self.is_present, np.diff(self.bounds), -1)
+        return self.gathered(self.data, self.bounds[:-1][is_kept], lengths[is_kept])
 
     def to_list(self) -> list[bytes | None]:
         data = self.data.tobytes()
@@ -44,3 +64,51 @@ class RecordChunk(NamedTuple):
     @property
     def rows(self) -> int:
         return len(self.offsets)
+
+    def selected(self, is_kept: NDArray[np.bool_]) -> RecordChunk:
+        return RecordChunk(
+            self.partitions[is_kept],
+            self.offsets[is_kept],
+            self.timestamps_ms[is_kept],
+            self.keys.selected(is_kept),
+            self.values.selected(is_kept),
+            None if self.headers is None else self.headers.selected(is_kept),
+        )
+
+
+class UnpackedBatch(NamedTuple):
+    """A batch with at least one record. `payload`: its records without compression. Only the offsets from `since` up
+    to `until`, exclusive, are wanted."""
+
+    partition: int
+    header: BatchHeader
+    payload: memoryview
+    since: int
+    until: int
+
+
+def chunk_of(
+    batches: Sequence[UnpackedBatch], *, with_keys: bool = True, with_values: bool = True, with_headers: bool = False
+) -> RecordChunk:
+    """The wanted records of the batches. Keys or values that are not asked for are empty, or null where the record's
+    are. Raises InvalidRecord."""
+    partitions, headers, payloads, since, until = zip(*batches, strict=True)
+    columns = record_columns.read(payloads, [header.count for header in headers])
+    value, value_length, header_section = record_columns.value_positions(columns)
+    data = np.frombuffer(columns.data, np.uint8)
+    timestamps_ms = columns.of_batches([header.base_timestamp for header in headers]) + columns.since
+    if any(header.has_log_append_time for header in headers):
+        is_appended = columns.of_batches([header.has_log_append_time for header in headers])
+        appended_ms = columns.of_batches([header.max_timestamp for header in headers])
+        timestamps_ms = np.where(is_appended, appended_ms, timestamps_ms)
+    chunk = RecordChunk(
+        columns.of_batches(partitions).astype(np.int32),
+        columns.of_batches([header.base_offset for header in headers]) + columns.delta,
+        timestamps_ms,
+        BinaryColumn.gathered(data, columns.key, columns.key_length if with_keys else columns.key_length.clip(max=0)),
+        BinaryColumn.gathered(data, value, value_length if with_values else value_length.clip(max=0)),
+        BinaryColumn.gathered(data, header_section, columns.end - header_section) if with_headers else None,
+    )
+    if all(batch.since <= batch.header.base_offset and batch.header.last_offset < batch.until for batch in batches):
+        return chunk
+    return chunk.selected((chunk.offsets >= columns.of_batches(since)) & (chunk.offsets < columns.of_batches(until)))

@@ -89,6 +89,26 @@ def read(payloads: Sequence[bytes | memoryview], counts: Sequence[int]) -> Colum
     return Columns(joined, first_rows, start, end, since, tail, delta >> 1, key, key_length, has_value)
 
 
+class ValuePositions(NamedTuple):
+    """`value_length` is -1 for null. A record's header section runs from `headers` to the record's end."""
+
+    value: Numbers
+    value_length: Numbers
+    headers: Numbers
+
+
+def value_positions(columns: Columns) -> ValuePositions:
+    """Apart from `read`, because compaction needs no values. Raises InvalidRecord."""
+    try:
+        stored, value = _numbers(np.frombuffer(columns.data, np.uint8), columns.key + np.maximum(columns.key_length, 0))
+    except IndexError:
+        raise InvalidRecord("The batch ends inside a record") from None
+    length = ((stored >> 1) & _TOP_BIT_CLEAR) ^ -(stored & 1)
+    if (length < -1).any() or (np.maximum(length, 0) >= columns.end - value).any():
+        raise InvalidRecord("A record ends inside its value")
+    return ValuePositions(value, length, value + np.maximum(length, 0))
+
+
 def _advances() -> NDArray[np.int64]:
     """By how much a record moves the position on, by its first two bytes; 0 where its length takes more than these."""
     words = np.arange(1 << 16)

@@ -375,6 +375,15 @@ def _read_record(data: memoryview, position: int, end: int) -> RawRecord:
     return delta, since, key, value, headers
 
 
+def read_header_section(section: bytes) -> Headers:
+    """The headers of a record from the bytes behind its value. Raises InvalidRecord."""
+    try:
+        count, position = _varint(section, 0)
+        return _headers(memoryview(section), position, len(section), count)[0]
+    except IndexError:
+        raise InvalidRecord("A record ends inside its headers") from None
+
+
 def _headers(data: memoryview, position: int, end: int, count: int) -> tuple[Headers, int]:
     if count < 0 or count * 2 > end - position:
         raise InvalidRecord(f"The header count {count} is invalid: the record has {end - position} bytes left")
@@ -488,13 +497,19 @@ def _write_records(records: Iterable[NewRecord], base_timestamp: int) -> Iterato
         parts: list[bytes] = [b"\0", _zigzag(record.timestamp - base_timestamp), _zigzag(delta)]
         _add_bytes(parts, record.key)
         _add_bytes(parts, record.value)
-        parts.append(_zigzag(len(record.headers)))
-        for name, value in record.headers:
-            _add_bytes(parts, name.encode())
-            _add_bytes(parts, value)
+        parts.append(header_section(record.headers) if record.headers else b"\0")
         body = b"".join(parts)
         yield _zigzag(len(body))
         yield body
+
+
+def header_section(headers: Headers) -> bytes:
+    """The bytes behind the value of a record with these headers."""
+    parts = [_zigzag(len(headers))]
+    for name, value in headers:
+        _add_bytes(parts, name.encode())
+        _add_bytes(parts, value)
+    return b"".join(parts)
 
 
 def _add_bytes(parts: list[bytes], data: bytes | None) -> None:
