@@ -1,7 +1,8 @@
 """The streams, tables and continuous queries of a cluster, and their records in the definitions topic.
 
 A record's key is `relation:NAME` or `query:ID`, its value a JSON object with a `version`; a null value removes the
-definition. Commands write the records, one statement in one transaction. The service only reads them.
+definition. A record `retired:ID` keeps the id of a terminated query from being used again. Commands write the records,
+one statement in one transaction. The service only reads them.
 """
 
 from __future__ import annotations
@@ -11,12 +12,13 @@ from collections.abc import Mapping
 from typing import Any, Final, Literal, NamedTuple, TypeVar, get_args
 
 from logctl.sql.continuous.plan import DataFormat, QueryPlan, RelationKind, SqlColumn, SqlRelation
+from logctl.sql.status import query_group
 
 DEFINITIONS_TOPIC: Final = "_logctl_sql_definitions"
 RECORD_VERSION: Final = 1
 RELATION_PREFIX: Final = "relation:"
 QUERY_PREFIX: Final = "query:"
-GROUP_PREFIX: Final = "logctl-sql-"
+_RETIRED_PREFIX: Final = "retired:"
 
 QueryEngine = Literal["logctl", "flink"]
 _Value = TypeVar("_Value")
@@ -44,7 +46,7 @@ class QueryDefinition(NamedTuple):
     @property
     def group_id(self) -> str:
         """The group that holds the query's positions. The transactional id is the same text."""
-        return GROUP_PREFIX + self.id
+        return query_group(self.id)
 
     @property
     def input_topics(self) -> tuple[str, ...]:
@@ -63,6 +65,7 @@ class SqlDefinitions:
         self.relations: dict[str, SqlRelation] = {}
         self.queries: dict[str, QueryDefinition] = {}
         self.unreadable: dict[str, str] = {}
+        self.retired_ids: set[str] = set()
 
     def apply(self, key: bytes | None, value: bytes | None) -> None:
         """Take the next record of the topic. A record with any other key is ignored."""
@@ -73,6 +76,8 @@ class SqlDefinitions:
                 self._apply_relation(text.removeprefix(RELATION_PREFIX), value)
             elif text.startswith(QUERY_PREFIX):
                 self._apply_query(text.removeprefix(QUERY_PREFIX), value)
+            elif text.startswith(_RETIRED_PREFIX) and value is not None:
+                self.retired_ids.add(text.removeprefix(_RETIRED_PREFIX))
         except KeyError as error:
             self.unreadable[text] = f"the field {error} is missing"
         except (ValueError, RecursionError) as error:
@@ -119,6 +124,10 @@ def relation_record(relation: SqlRelation) -> tuple[bytes, bytes]:
 
 def query_record(query: QueryDefinition) -> tuple[bytes, bytes]:
     return (QUERY_PREFIX + query.id).encode(), record_value(query_document(query))
+
+
+def retirement_record(query_id: str) -> tuple[bytes, bytes]:
+    return (_RETIRED_PREFIX + query_id).encode(), record_value({})
 
 
 def record_value(document: Mapping[str, Any]) -> bytes:

@@ -1,0 +1,199 @@
+"""The rules that the definitions of a cluster obey together. Pure.
+
+A statement is checked when it is planned, and again under the writer's fence: other commands may have run in between.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+from logctl.admin.wording import listed
+from logctl.client.names import near_names
+from logctl.errors import OperationFailed, StalePlan
+from logctl.sql.continuous.plan import SqlRelation
+from logctl.sql.definitions import (
+    DEFINITIONS_TOPIC,
+    QUERY_PREFIX,
+    RELATION_PREFIX,
+    QueryDefinition,
+    SqlDefinitions,
+    query_document,
+    query_from,
+    query_record,
+    relation_document,
+    relation_from,
+    relation_record,
+    retirement_record,
+)
+
+
+class DefinitionEdit(NamedTuple):
+    """What one transaction changes. Removals come before additions."""
+
+    new_relations: tuple[SqlRelation, ...] = ()
+    new_queries: tuple[QueryDefinition, ...] = ()
+    dropped_relations: tuple[SqlRelation, ...] = ()
+    terminated_queries: tuple[str, ...] = ()
+
+    def arguments(self) -> dict[str, Any]:
+        return {
+            "new_relations": [relation_document(relation) for relation in self.new_relations],
+            "new_queries": [query_document(query) for query in self.new_queries],
+            "dropped_relations": [relation_document(relation) for relation in self.dropped_relations],
+            "terminated_queries": list(self.terminated_queries),
+        }
+
+    @classmethod
+    def from_arguments(cls, arguments: Mapping[str, Any]) -> DefinitionEdit:
+        return cls(
+            tuple(map(relation_from, arguments["new_relations"])),
+            tuple(map(query_from, arguments["new_queries"])),
+            tuple(map(relation_from, arguments["dropped_relations"])),
+            tuple(map(str, arguments["terminated_queries"])),
+        )
+
+
+def label(relation: SqlRelation) -> str:
+    """'stream ORDERS'."""
+    return f"{relation.kind.lower()} {relation.name}"
+
+
+def apply_edit(definitions: SqlDefinitions, edit: DefinitionEdit) -> list[tuple[bytes, bytes | None]]:
+    """Change `definitions`, and return the records of the change. Parts that are in place already give no record.
+    Raises OperationFailed or StalePlan for an edit that breaks a rule; `definitions` is of no use then."""
+    records: list[tuple[bytes, bytes | None]] = []
+
+    def write(key: bytes, value: bytes | None) -> None:
+        definitions.apply(key, value)
+        records.append((key, value))
+
+    if all(query.id in definitions.queries for query in edit.new_queries) and edit.new_queries:
+        return []  # the transaction was committed before
+    for query_id in edit.terminated_queries:
+        if query_id in definitions.queries or QUERY_PREFIX + query_id in definitions.unreadable:
+            write((QUERY_PREFIX + query_id).encode(), None)
+            write(*retirement_record(query_id))
+        elif edit.new_queries:
+            raise _stale(f"query {query_id} has been terminated")
+    for relation in edit.dropped_relations:
+        if relation.name in definitions.relations:
+            _check_drop(definitions, relation)
+            write((RELATION_PREFIX + relation.name).encode(), None)
+    added = set()
+    for relation in edit.new_relations:
+        refuse_unreadable(definitions, RELATION_PREFIX + relation.name)
+        if relation.name not in definitions.relations:
+            added.add(relation.name)
+            write(*relation_record(relation))
+        elif definitions.relations[relation.name] != relation:
+            raise _stale(f"{label(definitions.relations[relation.name])} has been created")
+    for query in edit.new_queries:
+        if query.sink in edit.new_relations and query.sink.name not in added:
+            raise _stale(f"{label(query.sink)} has been created")
+        _check_query(definitions, query)
+        write(*query_record(query))
+    return records
+
+
+def _stale(event: str) -> StalePlan:
+    return StalePlan(f"{event} since the plan was made", "check the definitions, and repeat the command")
+
+
+def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
+    if key in definitions.unreadable:
+        raise OperationFailed(
+            f"the record {key} of topic {DEFINITIONS_TOPIC} cannot be read: {definitions.unreadable[key]}",
+            unreadable_hint(key),
+        )
+
+
+def unreadable_hint(key: str) -> str:
+    removal = f"write a tombstone for the key {key} to remove the definition"
+    if key.startswith(QUERY_PREFIX):
+        removal = f"run `logctl query terminate {key.removeprefix(QUERY_PREFIX)}`"
+    return f"use the version of logctl that wrote the record, or {removal}"
+
+
+def _check_drop(definitions: SqlDefinitions, relation: SqlRelation) -> None:
+    if definitions.relations[relation.name] != relation:
+        raise _stale(f"{label(relation)} has been dropped and created again")
+    for key in definitions.unreadable:
+        if key.startswith(QUERY_PREFIX):  # the query may use the relation
+            refuse_unreadable(definitions, key)
+    readers, writers = definitions.readers_of(relation.name), definitions.writers_of(relation.name)
+    if readers or writers:
+        uses = [*(f"query {query.id} reads it" for query in readers), *(f"query {q.id} writes to it" for q in writers)]
+        ids = " ".join(dict.fromkeys(query.id for query in (*readers, *writers)))
+        raise OperationFailed(
+            f"cannot drop {label(relation)}: {listed(uses, 5)}", f"first run `logctl query terminate {ids}`"
+        )
+
+
+def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
+    if query.id in definitions.retired_ids:
+        raise _stale(f"query {query.id} has been created and terminated")
+    for relation in (*query.inputs, query.sink):
+        if definitions.relations.get(relation.name) != relation:
+            raise _stale(f"{label(relation)} has been dropped")
+    if cycle := find_cycle(definitions.queries.values(), query):
+        raise OperationFailed(
+            f"the query would read its own results: topic {' -> '.join(cycle)}",
+            "write the results to a topic that the query does not read, directly or through other queries",
+        )
+    for other in definitions.queries.values():
+        if other.sink.topic != query.sink.topic:
+            continue
+        if (other.statement, other.inputs, other.sink) == (query.statement, query.inputs, query.sink):
+            raise _stale(f"the same statement has been started as query {other.id}")
+        if "TABLE" in (other.sink.kind, query.sink.kind):
+            raise OperationFailed(
+                f"query {other.id} writes to topic {query.sink.topic}, and the topic of a table has only one writer",
+                "name another topic with KAFKA_TOPIC",
+            )
+
+
+def find_cycle(queries: Iterable[QueryDefinition], new: QueryDefinition) -> list[str]:
+    """The topics on a way from an input of `new` back to that input; empty if there is none. Topics count, not names:
+    two streams may share a topic."""
+    sinks: dict[str, list[str]] = {}
+    for query in queries:
+        for topic in query.input_topics:
+            sinks.setdefault(topic, []).append(query.sink.topic)
+    previous: dict[str, str | None] = {new.sink.topic: None}
+    reached = [new.sink.topic]
+    for topic in reached:
+        if topic in new.input_topics:
+            way = [topic]
+            while (before := previous[way[-1]]) is not None:
+                way.append(before)
+            return [topic, *reversed(way)]
+        for sink in sinks.get(topic, ()):
+            if sink not in previous:
+                previous[sink] = topic
+                reached.append(sink)
+    return []
+
+
+def find_relation(definitions: SqlDefinitions, name: str) -> SqlRelation:
+    """Raises OperationFailed."""
+    refuse_unreadable(definitions, RELATION_PREFIX + name)
+    if name in definitions.relations:
+        return definitions.relations[name]
+    near = [other for other in definitions.relations if other.upper() == name.upper()]
+    near = near or near_names(name, definitions.relations)
+    spellings = (other if other.isupper() and other.isidentifier() else f"`{other}`" for other in near)
+    hint = f"did you mean {' or '.join(spellings)}?" if near else "see SHOW STREAMS and SHOW TABLES"
+    raise OperationFailed(f"there is no stream or table {name}", hint)
+
+
+def find_queries(definitions: SqlDefinitions, word: str) -> list[QueryDefinition]:
+    """The query with this id, or else the queries that write to the stream or table of this name. Raises
+    OperationFailed."""
+    for name in (word, word.upper()):
+        refuse_unreadable(definitions, QUERY_PREFIX + name)
+        if found := [definitions.queries[name]] if name in definitions.queries else definitions.writers_of(name):
+            return found
+    near = near_names(word.upper(), [*definitions.queries, *(q.sink.name for q in definitions.queries.values())])
+    hint = f"did you mean {' or '.join(dict.fromkeys(near))}?" if near else "see `logctl query list`"
+    raise OperationFailed(f"there is no query with the id {word}, and no query writes to a stream or table {word}", hint)
