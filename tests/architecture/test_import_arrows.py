@@ -127,6 +127,7 @@ FOLDERS = {
         "record": "shell",
         "service": "shell",
         "shell": "completion",
+        "sql": "shell",
         "topic": "shell",
     },
     "logctl.engine": {

@@ -122,10 +122,10 @@ def _below(group: Any, path: str) -> Iterator[Command]:
     for name, one in group.commands.items():
         if one.hidden:
             continue
+        if getattr(one, "invoke_without_command", True):
+            yield Command(f"{path} {name}", one)
         if hasattr(one, "commands"):
             yield from _below(one, f"{path} {name}")
-        else:
-            yield Command(f"{path} {name}", one)
 
 
 def schemas() -> dict[str, str]:
@@ -157,7 +157,7 @@ def pages() -> dict[str, str]:
 def _page(noun: str, found: list[Command]) -> str:
     common = "Options that many commands share, exit codes and output formats: [Commands](../cli.md).\n"
     if found[0].path == f"logctl {noun}":
-        return _section(found[0], "#") + f"\n{common}"
+        return _section(found[0], "#") + f"\n{common}" + "".join(f"\n{_section(one, '##')}" for one in found[1:])
     group = whole_app().commands[noun]
     contents = "".join(f"- [{one.path}](#{one.anchor}): {tree.first_sentence(one.click.help or '')}\n" for one in found)
     sections = "\n".join(_section(one, "##") for one in found)

@@ -90,7 +90,7 @@ def locate(root: dict[str, Any], before: Sequence[str]) -> Place:
         elif word in command.get("commands", {}):
             command = command["commands"][word]
             path.append(word)
-        elif "commands" in command:
+        elif "commands" in command and "arguments" not in command:
             return Place({}, None, False, tuple(path))
         else:
             positional += 1

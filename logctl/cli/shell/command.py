@@ -15,6 +15,7 @@ and which does around the command what all commands of its kind do:
     changing   those of talking, -o -y --confirm --dry-run    the command returns an Operation, which goes the same way
                --exit-code --plan                             as every change (cli/shell/change.py)
     following  the same without --plan                        the command continues a change of the journal
+    answering  those of changing, --no-headers                the command runs statements that read or change
     starting   those of changing                              the command starts nodes, also without a cluster
 
 What a command needs beyond the flags is imported when it runs: help and usage errors cost nothing but Typer.
@@ -59,7 +60,7 @@ _SERVICE_FLAGS: Final[Flags] = {
     "flink_url": (options.FlinkUrl, None),
 }
 _SERVICE_USERS: Final = {
-    "registry_url": ("schema", "record", "audit", "playbook", "state", "cluster health"),
+    "registry_url": ("schema", "record", "sql", "query", "audit", "playbook", "state", "cluster health"),
     "connect_url": ("connector", "audit", "playbook", "state", "cluster health"),
     "flink_url": ("sql", "query"),
 }
@@ -223,6 +224,28 @@ def starting(command: Callable[..., int | None]) -> Command:
     decorated = with_flags(command, {**_CHANGING, "timeout": (options.Timeout, "60s")}, run)
     decorated.changes = True  # type: ignore[attr-defined]
     return decorated
+
+
+class StatementOptions(NamedTuple):
+    """The common flags of a command whose statements print rows or make changes."""
+
+    target: ClusterTarget
+    timeout: str
+    flags: ChangeFlags
+    layout: Layout
+    plan_file: str | None
+
+
+def answering(command: Callable[..., int | None]) -> Command:
+    """A command that runs statements: (StatementOptions, ...) -> exit code."""
+
+    def run(common: dict[str, Any], own: dict[str, Any]) -> int | None:
+        flags, layout = _change_flags(common), Layout(common["form"], not common["no_headers"])
+        given = StatementOptions(target_of(common), common["timeout"], flags, layout, common["plan_file"])
+        return command(given, **own)
+
+    added = {"timeout": (options.RequestTimeout, options.DEFAULT_TIMEOUT), "no_headers": _SHOWING["no_headers"]}
+    return with_flags(command, {**_FOLLOWING, "plan_file": _CHANGING["plan_file"], **added}, run)
 
 
 def _change_flags(common: dict[str, Any]) -> ChangeFlags:

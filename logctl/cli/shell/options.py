@@ -64,6 +64,9 @@ FlinkUrl = Annotated[
 Timeout = Annotated[
     str, typer.Option("--timeout", metavar="DURATION", help="Time limit for the whole command: 500ms, 30s, 2m.")
 ]
+RequestTimeout = Annotated[
+    str, typer.Option("--timeout", metavar="DURATION", help="Time limit for a change, and for each request of a query.")
+]
 Output = Annotated[Format, typer.Option("-o", "--output", help="Output format.")]
 NoHeaders = Annotated[bool, typer.Option("--no-headers", help="Do not print column headers.")]
 Yes = Annotated[bool, typer.Option("-y", "--yes", help="Do not ask for confirmation.")]

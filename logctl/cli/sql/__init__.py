@@ -1,0 +1,1 @@
+"""`logctl sql`: statements, their output, the prompt, and the service."""

@@ -1,0 +1,232 @@
+"""Writes the rows of a result to stdout as they arrive, in the formats of listings."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from logctl.admin.listings.columns import Column
+from logctl.admin.listings.text import neutral, neutral_json
+from logctl.admin.sql.result_values import is_number_type, json_text, row_document, unique_names, value_text
+from logctl.cli.shell import output
+from logctl.cli.shell.output import Format, Layout
+from logctl.errors import LogctlError, UsageError
+from logctl.files.spreadsheets import marked
+
+if TYPE_CHECKING:
+    from logctl.sql.continuous.plan import SqlColumn
+
+Rows = Sequence[Sequence[Any]]
+
+_FITTED_ROWS_MAX: Final = 1000
+_FITTED_CHARACTERS_MAX: Final = 1 << 20
+"""A table up to these sizes is held back until its end, and fitted to the terminal."""
+_WRAPPED_CELL_MAX: Final = 10_000
+"""Characters. The time for wrapping grows with the square of a word's length."""
+_PADDED_CELLS_MAX: Final = 80
+"""In a streamed table, a longer value does not widen its column."""
+
+
+class ResultWriter:
+    """`is_endless`: the rows of a push query, which are written at once and not as one document."""
+
+    def __init__(self, columns: Sequence[SqlColumn], layout: Layout, is_endless: bool) -> None:
+        self._names = unique_names([column.name for column in columns])
+        self._types = [column.type for column in columns]
+        self._layout = layout
+        self._is_endless = is_endless
+        self._has_begun = False
+
+    def write(self, rows: Rows) -> None:
+        self._write(rows)
+        self._has_begun = True
+
+    def _write(self, rows: Rows) -> None:
+        raise NotImplementedError
+
+    def finish(self, notices: Sequence[str], error: LogctlError | None = None) -> None:
+        """`error`: why the rows so far are not the whole result."""
+        if not self._has_begun and error is None:
+            self.write(())
+
+    def _columns(self) -> list[dict[str, str]]:
+        return [{"name": name, "type": type_name} for name, type_name in zip(self._names, self._types, strict=True)]
+
+
+def _ending(notices: Sequence[str], error: LogctlError | None) -> dict[str, Any]:
+    """The fields behind the rows of a document."""
+    failures = [] if error is None else [error]
+    errors = [{"name": "rows", "error": one.kafka_name, "message": one.message, "hint": one.hint} for one in failures]
+    return {"notices": list(notices), "complete": error is None, "errors": errors}
+
+
+class JsonResultWriter(ResultWriter):
+    def __init__(self, columns: Sequence[SqlColumn], layout: Layout, is_endless: bool) -> None:
+        super().__init__(columns, layout, is_endless)
+        self._separator = "\n    "
+
+    def _write(self, rows: Rows) -> None:
+        lines = [neutral_json(json_text(row_document(self._names, self._types, row))) for row in rows]
+        if self._is_endless:
+            output.write_data("".join(f"{line}\n" for line in lines))
+            return
+        if not self._has_begun:
+            output.write_data(f'{{\n  "columns": {neutral_json(json_text(self._columns()))},\n  "rows": [')
+        if lines:
+            output.write_data(self._separator + ",\n    ".join(lines))
+            self._separator = ",\n    "
+
+    def finish(self, notices: Sequence[str], error: LogctlError | None = None) -> None:
+        super().finish(notices, error)
+        if self._has_begun and not self._is_endless:
+            output.write_data("\n  ]," + output.as_json(_ending(notices, error)).removeprefix("{"))
+
+
+class _YamlNumber(str):
+    """The digits of a number, which YAML writes without quotes."""
+
+
+class YamlResultWriter(ResultWriter):
+    def __init__(self, columns: Sequence[SqlColumn], layout: Layout, is_endless: bool) -> None:
+        import yaml
+
+        super().__init__(columns, layout, is_endless)
+        self._dumper: Any = type("ResultDumper", (yaml.SafeDumper,), {})
+        self._dumper.add_representer(_YamlNumber, _represent_number)
+
+    def _write(self, rows: Rows) -> None:
+        import yaml
+
+        if not (self._has_begun or self._is_endless):
+            output.write(output.as_yaml({"columns": self._columns()}) + ("rows:\n" if rows else "rows: []\n"))
+        if rows:
+            documents = [row_document(self._names, self._types, row, _YamlNumber) for row in rows]
+            output.write(yaml.dump(documents, Dumper=self._dumper, sort_keys=False, default_flow_style=False))
+
+    def finish(self, notices: Sequence[str], error: LogctlError | None = None) -> None:
+        super().finish(notices, error)
+        if self._has_begun and not self._is_endless:
+            output.write(output.as_yaml(_ending(notices, error)))
+
+
+def _represent_number(dumper: Any, digits: _YamlNumber) -> Any:
+    kind = "int" if digits.lstrip("-").isdecimal() else "float"
+    return dumper.represent_scalar(f"tag:yaml.org,2002:{kind}", str(digits))
+
+
+class CsvResultWriter(ResultWriter):
+    """NULL is an empty cell, and an empty text is `""`. Python's csv module cannot tell the two apart."""
+
+    def _write(self, rows: Rows) -> None:
+        titles = [self._names] if self._layout.headers and not self._has_begun else []
+        output.write_data("".join(",".join(map(_csv_cell, row)) + "\n" for row in (*titles, *rows)))
+
+
+def _csv_cell(value: Any) -> str:
+    if value is None:
+        return ""
+    text = neutral(value_text(value))
+    if isinstance(value, str | bytes):
+        text = marked(text)
+    return '"' + text.replace('"', '""') + '"' if not text or "," in text or '"' in text else text
+
+
+class NameResultWriter(ResultWriter):
+    def __init__(self, columns: Sequence[SqlColumn], layout: Layout, is_endless: bool) -> None:
+        super().__init__(columns, layout, is_endless)
+        names = [name.lower() for name in self._names]
+        if len(names) > 1 and "name" not in names:
+            raise UsageError(
+                f"-o name prints one column, but the result has {len(names)} columns and none is called name",
+                "select one column, or use -o csv",
+            )
+        self._index = names.index("name") if "name" in names else 0
+
+    def _write(self, rows: Rows) -> None:
+        output.write("".join(f"{neutral(value_text(row[self._index]))}\n" for row in rows))
+
+
+class TableResultWriter(ResultWriter):
+    """A small table is fitted to the terminal. A large or endless table takes its widths from the rows so far."""
+
+    def __init__(self, columns: Sequence[SqlColumn], layout: Layout, is_endless: bool) -> None:
+        super().__init__(columns, layout, is_endless)
+        self._titles = [neutral(name) for name in self._names]
+        self._are_numbers = [is_number_type(type_name) for type_name in self._types]
+        self._held: list[list[str]] = []
+        self._held_characters = 0
+        self._widths: list[int] = []
+        """Empty until the first line is written."""
+
+    def _write(self, rows: Rows) -> None:
+        cells = [[neutral(value_text(value)) for value in row] for row in rows]
+        self._held += cells
+        self._held_characters += sum(len(cell) for row in cells for cell in row)
+        is_large = len(self._held) > _FITTED_ROWS_MAX or self._held_characters > _FITTED_CHARACTERS_MAX
+        if self._held and (self._widths or self._is_endless or is_large):
+            self._write_held()
+
+    def finish(self, notices: Sequence[str], error: LogctlError | None = None) -> None:
+        if self._widths or (error is not None and not self._held):
+            return
+        width = output.terminal_width() if self._layout.form is Format.TABLE else None
+        if width is None or any(len(cell) > _WRAPPED_CELL_MAX for row in self._held for cell in row):
+            self._write_held()
+        else:
+            self._write_fitted(width)
+
+    def _write_held(self) -> None:
+        titles = [self._titles] if self._layout.headers and not self._widths else []
+        rows, self._held = [*titles, *self._held], []
+        self._widths = self._widths or [0] * len(self._titles)
+        lengths = [[_cell_count(cell) for cell in row] for row in rows]
+        for index, column in enumerate(zip(*lengths, strict=True)):
+            self._widths[index] = max(self._widths[index], min(max(column), _PADDED_CELLS_MAX))
+        output.write("".join(map(self._line, rows, lengths)))
+
+    def _line(self, row: Sequence[str], lengths: Sequence[int]) -> str:
+        cells = [
+            " " * (width - length) + cell if is_number else cell + " " * (width - length)
+            for cell, length, width, is_number in zip(row, lengths, self._widths, self._are_numbers, strict=True)
+        ]
+        return "  ".join([*cells[:-1], cells[-1] if self._are_numbers[-1] else row[-1]]) + "\n"
+
+    def _write_fitted(self, width: int) -> None:
+        """Texts are wrapped. If that is not enough, columns are left out from the right."""
+        from logctl.cli.shell.tables import drawn, fitted
+
+        columns = [
+            Column(title, str, number=is_number, prose=not is_number, spare=int(index > 0))
+            for index, (title, is_number) in enumerate(zip(self._titles, self._are_numbers, strict=True))
+        ]
+        table = fitted(columns, self._held, width, titles=self._layout.headers)
+        if rows := [table.titles, *table.rows] if table.titles else table.rows:
+            output.write(drawn(table.columns, rows))
+        if table.left_out:
+            output.flush()
+            names = ", ".join(reversed(table.left_out))
+            output.note(f"columns not shown at a terminal width of {width}: {names}; select them, or see -o wide")
+
+
+def _cell_count(text: str) -> int:
+    """The width in a terminal."""
+    if text.isascii():
+        return len(text)
+    from wcwidth import wcswidth
+
+    return max(0, int(wcswidth(text))) or len(text)
+
+
+_WRITERS: Final[dict[Format, type[ResultWriter]]] = {
+    Format.TABLE: TableResultWriter,
+    Format.WIDE: TableResultWriter,
+    Format.JSON: JsonResultWriter,
+    Format.YAML: YamlResultWriter,
+    Format.CSV: CsvResultWriter,
+    Format.NAME: NameResultWriter,
+}
+
+
+def result_writer(columns: Sequence[SqlColumn], layout: Layout, *, is_endless: bool = False) -> ResultWriter:
+    """Raises UsageError if the format cannot show these columns."""
+    return _WRITERS[layout.form](columns, layout, is_endless)
