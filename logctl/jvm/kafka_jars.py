@@ -8,24 +8,20 @@ that was registered there or is given as `kafka_home`.
       home      instead of lib: the path of an unpacked distribution
       pom.xml   the request to Maven
       lock      held while Maven works
-
-The folder `lib` appears by one rename when it is complete, under the lock, so parallel calls and interrupted downloads
-leave either everything or nothing.
 """
 
 from __future__ import annotations
 
-import fcntl
 import os
 import re
-import shutil
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from logctl import folders
 from logctl.errors import LogctlError, OperationFailed, UsageError
+from logctl.jvm.jar_folder import fill_jar_folder, missing_jar
 from logctl.jvm.jdk import java
-from logctl.jvm.maven import Coordinates, MavenRequest, Progress, copy_artifacts, find_maven
+from logctl.jvm.maven import Coordinates, MavenRequest, Progress, find_maven
 
 VERSION: Final = "4.4.0"
 LOG4J: Final = "2.25.4"
@@ -101,7 +97,7 @@ def installed(version: str) -> Installed | None:
     folder = data_home() / check_version(version)
     if (folder / "lib").is_dir():
         lib = folder / "lib"
-        return Installed(version, "maven", lib, sorted(lib.glob("*.jar")), _missing(lib))
+        return Installed(version, "maven", lib, sorted(lib.glob("*.jar")), missing_jar(lib))
     try:
         home = Path((folder / "home").read_text(encoding="utf-8").strip())
     except (OSError, UnicodeDecodeError):
@@ -170,52 +166,16 @@ def fetch(version: str, progress: Progress | None = None) -> None:
     DeadlineExceeded."""
     lib = data_home() / check_version(version) / "lib"
     find_maven(f"Apache Kafka {version}", _WITHOUT_MAVEN)
-    try:
-        lib.parent.mkdir(parents=True, exist_ok=True)
-        with (lib.parent / "lock").open("w") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX)
-            if not lib.is_dir() or _missing(lib):
-                _run_maven(version, lib, progress)
-    except OSError as failure:
-        raise _unwritable(lib.parent, failure) from failure
-
-
-def _run_maven(version: str, lib: Path, progress: Progress | None) -> None:
-    partial = lib.parent / "lib.partial"
-    shutil.rmtree(partial, ignore_errors=True)
     wanted = [
         Coordinates("org.apache.kafka", "kafka_2.13", version),
         Coordinates("org.apache.kafka", "kafka-tools", version),
         Coordinates("org.apache.logging.log4j", "log4j-slf4j-impl", LOG4J),
     ]
     try:
-        copy_artifacts(MavenRequest(f"Apache Kafka {version}", wanted, _WITHOUT_MAVEN), partial, progress)
-        _write_manifest(partial)
-        shutil.rmtree(lib, ignore_errors=True)
-        partial.rename(lib)
-    finally:
-        shutil.rmtree(partial, ignore_errors=True)
+        fill_jar_folder(MavenRequest(f"Apache Kafka {version}", wanted, _WITHOUT_MAVEN), lib, progress)
+    except OSError as failure:
+        raise _unwritable(lib.parent, failure) from failure
 
 
 def _unwritable(folder: Path, failure: OSError) -> OperationFailed:
     return OperationFailed(f"Cannot store Apache Kafka's artifacts in {folder}: {failure.strerror}.")
-
-
-def _write_manifest(lib: Path) -> None:
-    lines = [f"{jar.name} {jar.stat().st_size}\n" for jar in sorted(lib.glob("*.jar"))]
-    (lib / ".whole").write_text("".join(lines), encoding="utf-8")
-
-
-def _missing(lib: Path) -> str:
-    """The first jar that is missing or has another size; empty when there is none, or no list of them."""
-    try:
-        lines = (lib / ".whole").read_text(encoding="utf-8").splitlines()
-    except OSError:
-        return ""
-    for name, _, size in (line.rpartition(" ") for line in lines):
-        path = lib / name
-        if not path.exists():
-            return f"{name} is missing"
-        if path.stat().st_size != int(size):
-            return f"{name} has {path.stat().st_size} bytes instead of {size}"
-    return ""

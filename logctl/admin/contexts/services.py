@@ -1,4 +1,4 @@
-"""The schema registry, Connect cluster and Flink gateway of a session: their addresses, their logins, and a client for each.
+"""The schema registry, Connect cluster and Flink gateway of a session: their addresses, logins and clients.
 
 The address comes from the first of these that names one; several URLs are separated by commas:
 

@@ -110,7 +110,7 @@ class FlinkSession:
         if not response.ok and isinstance(errors, list) and response.status != 404:
             raise OperationFailed(
                 f"Flink failed: {decisive_cause(self._concealed(chr(10).join(map(str, errors))))}",
-                f"the log of the gateway at {self._service.url} has the details (`logctl service logs` for a local one)",
+                f"the log of the gateway at {self._service.url} has the details (if local: `logctl service logs`)",
             )
         if not response.ok or not isinstance(response.document, dict):
             raise self.not_a_gateway(f" ({response.status} {response.reason})")

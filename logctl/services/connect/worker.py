@@ -1,8 +1,4 @@
-"""Supervises the JVM of a Connect worker: starts it, copies its log, restarts it after a crash, and stops it.
-
-The JVM leads a process group of its own. A shell in that group reads a pipe from the supervisor, and kills the group
-when the pipe ends. So the JVM never outlives the supervisor, however that ends.
-"""
+"""Supervises the JVM of a Connect worker: starts it, copies its log, restarts it after a crash, and stops it."""
 
 from __future__ import annotations
 
@@ -19,9 +15,10 @@ from typing import Final, NamedTuple
 from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.files.properties import escaped
-from logctl.jvm.jdk import java_command, java_environment, performance_flags
+from logctl.jvm.jdk import java_command, performance_flags
 from logctl.jvm.reasons import failure_line
 from logctl.jvm.relay import OutputRelay
+from logctl.jvm.watchdog import start_watched
 from logctl.local.detached import describe_exit
 from logctl.local.local_nodes import write_private
 from logctl.security.secrets import HIDDEN
@@ -34,7 +31,6 @@ from logctl.services.runtime import Problem, Service
 PLUGINS_FILE: Final = "plugins.txt"
 """In the service's folder: the folder of the worker's plugins."""
 _MAIN_CLASS: Final = "org.apache.kafka.connect.cli.ConnectDistributed"
-_WITH_WATCHDOG: Final = 'exec 3<&0; (read _ <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@" </dev/null 3<&-'
 _LISTENING: Final = re.compile(r"^INFO REST server listening at \S+:(\d+)/?,")
 _READY_LINES: Final = ("REST resources initialized", "Finished starting connectors and tasks")
 _READ_REQUEST: Final = re.compile(r'^INFO \S+ - \S+ \[[^]]*\] "GET ')
@@ -134,11 +130,7 @@ class _WorkerJvm:
         lines = (f"{_escaped_name(name)}={escaped(value)}\n" for name, value in self._properties.items())
         write_private(file, "".join(lines))
         try:
-            process = subprocess.Popen(
-                ["/bin/sh", "-c", _WITH_WATCHDOG, "sh", *self._command(), _MAIN_CLASS, str(file)],
-                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=java_environment(),
-                start_new_session=True,
-            )  # fmt: skip
+            process = start_watched([*self._command(), _MAIN_CLASS, str(file)])
             assert process.stdin is not None
             assert process.stdout is not None
             with process.stdin:
