@@ -29,6 +29,7 @@ COMMANDS: Final = {
     "engine": "logctl.cli.local.engine",
     "connect": "logctl.cli.connect.connect",
     "registry": "logctl.cli.registry",
+    "flink": "logctl.cli.flink",
     "service": "logctl.cli.service.service",
     "cluster": "logctl.cli.cluster.cluster",
     "dash": "logctl.cli.dash",
@@ -55,7 +56,7 @@ for commands or flags that the shell alone has."""
 
 HEADINGS: Final = {
     "Run nodes": ("up", "down", "node", "engine"),
-    "Run services": ("registry", "connect", "service"),
+    "Run services": ("registry", "connect", "flink", "service"),
     "Monitor a cluster": ("dash", "observe", "cluster"),
     "Topics, records and consumers": ("topic", "record", "group", "stream", "txn", "config"),
     "SQL": ("sql", "query"),

@@ -29,8 +29,8 @@ def java() -> Path:
     return jdk().binary
 
 
-def jdk() -> Jdk:
-    """The same with its version."""
+def jdk(program: str = "Apache Kafka") -> Jdk:
+    """The same with its version. `program` names the user of Java in the error."""
     seen = []
     for candidate in _java_candidates():
         version = _java_version(candidate)
@@ -39,7 +39,7 @@ def jdk() -> Jdk:
         seen.append(f"{candidate} is version {version}" if version else f"{candidate} does not run")
     found = "; ".join(seen) or "no java on PATH and JAVA_HOME is not set"
     raise UsageError(
-        f"Apache Kafka needs a Java runtime of version {JAVA_AT_LEAST} or newer: {found}.",
+        f"{program} needs a Java runtime of version {JAVA_AT_LEAST} or newer: {found}.",
         f"Install a JDK (Debian: apt-get install openjdk-{JAVA_AT_LEAST}-jdk-headless) or set JAVA_HOME.",
     )
 

@@ -66,6 +66,7 @@ class Service:
         self.name = name
         self.folder = services.service_folder(name)
         self.new_client = setup.new_client
+        self.data = setup.data
         self.stopping = threading.Event()
         self.was_ready = False
         self._setup = setup

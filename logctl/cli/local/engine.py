@@ -1,8 +1,9 @@
-"""logctl engine: the other engine's parts on this machine, Apache Kafka and a JDK to run it."""
+"""logctl engine: the other engines on this machine, Apache Kafka and Apache Flink, and a JDK to run them."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TypedDict
 
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 def register(app: typer.Typer) -> None:
     """Add `logctl engine`."""
     engine = typer.Typer(
-        no_args_is_help=True, help="List the broker engines on this machine, and install Apache Kafka."
+        no_args_is_help=True, help="List the engines on this machine, and install Apache Kafka or Apache Flink."
     )
     engine.command("install")(install_command)
     engine.command("list")(list_command)
@@ -32,7 +33,7 @@ def register(app: typer.Typer) -> None:
 
 class ListedEngine(TypedDict):
     name: str
-    engine: Annotated[str, "logctl (bundled) or apache"]
+    engine: Annotated[str, "logctl (bundled), apache or flink"]
     version: str
     state: Annotated[str, "ready, no-java or damaged"]
     trouble: Annotated[str | None, "why the engine cannot be used"]
@@ -74,18 +75,20 @@ def list_command(session: None) -> View:
     """
     from logctl import __version__
     from logctl.engine import apache
+    from logctl.jvm.flink_jars import installed_flink
 
     trouble = apache.available()
     jdk = None
     if trouble is None or "Java" not in trouble:
         jdk = apache.jdk()
     items: list[ListedEngine] = [_bundled(__version__)]
-    for found in apache.all_installed():
+    installed = [("apache", found) for found in apache.all_installed()]
+    for engine, found in installed + ([("flink", flink)] if (flink := installed_flink()) else []):
         why = found.trouble or (None if jdk else trouble)
         items.append(
             {
-                "name": f"apache-{found.version}",
-                "engine": "apache",
+                "name": f"{engine}-{found.version}",
+                "engine": engine,
                 "version": found.version,
                 "state": "damaged" if found.trouble else "ready" if jdk else "no-java",
                 "trouble": why,
@@ -96,7 +99,7 @@ def list_command(session: None) -> View:
                 "java_version": jdk.version if jdk else None,
             }
         )
-    if len(items) == 1:
+    if not installed:
         note(f"Apache Kafka is not installed: `logctl engine install apache` fetches version {apache.VERSION}")
         if trouble:
             note(trouble)
@@ -120,7 +123,7 @@ def _bundled(version: str) -> ListedEngine:
 
 def install_command(
     engine: Annotated[
-        str, typer.Argument(metavar="ENGINE", help="The engine to install; only apache can be installed.")
+        str, typer.Argument(metavar="ENGINE", help="The engine to install: apache (Kafka) or flink.")
     ],
     version: Annotated[
         str | None, typer.Option("--version", metavar="X.Y.Z", help="Apache Kafka version to install. Default: 4.4.0.")
@@ -134,16 +137,21 @@ def install_command(
         ),
     ] = None,
 ) -> None:
-    """Download Apache Kafka's artifacts into ~/.local/share/logctl with Maven, for `logctl up --engine apache`.
+    """Download Apache Kafka or Apache Flink into ~/.local/share/logctl with Maven.
 
-    A version that is already installed is kept; an incomplete download is fetched again.
+    Apache Kafka is for `logctl up --engine apache`, Flink for `logctl flink run`. A version that is already installed
+    is kept; an incomplete download is fetched again.
 
     \b
-    Example:
+    Examples:
       logctl engine install apache
+      logctl engine install flink
     """
+    if engine == "flink":
+        _install_flink(version, kafka_home)
+        return
     if engine != "apache":
-        raise UsageError(f"{engine!r} is not an installable engine", "run `logctl engine install apache`")
+        raise UsageError(f"{engine!r} is not an installable engine", "run `logctl engine install apache`, or flink")
     from logctl.engine import apache
 
     jdk = apache.jdk()
@@ -164,6 +172,33 @@ def install_command(
         found = there
     note(f"Apache Kafka {found.version} is in {found.place} ({len(found.jars)} jars), with Java {jdk.version} from "
          f"{jdk.binary}; next: logctl up --engine apache")  # fmt: skip
+
+
+def _install_flink(version: str | None, kafka_home: Path | None) -> None:
+    from logctl.jvm.flink_jars import FLINK_VERSION
+
+    if kafka_home is not None:
+        raise UsageError("--kafka-home is for Apache Kafka, not for Flink", "leave out --kafka-home")
+    if version not in (None, FLINK_VERSION):
+        raise UsageError(
+            f"only Apache Flink {FLINK_VERSION} can be installed, not {version}",
+            "leave out --version, or name the gateway of another Flink with --flink URL",
+        )
+    found = flink_with_progress()
+    note(f"Apache Flink {found.version} is in {found.place} ({len(found.jars)} jars); next: logctl up --with flink")
+
+
+def flink_with_progress() -> Installed:
+    """Apache Flink's jars, downloaded if any is missing. Raises UsageError without a Java runtime."""
+    from logctl.jvm import flink_jars, jdk
+
+    jdk.jdk("Apache Flink")
+    found = flink_jars.installed_flink()
+    if found is not None and not found.trouble:
+        return found
+    note(f"Apache Flink {flink_jars.FLINK_VERSION} is not installed: downloading about 150 MB with Maven")
+    with _download_progress("flink") as count_file:
+        return flink_jars.fetch_flink(count_file)
 
 
 def _registered(home: Path, version: str | None) -> Installed:
@@ -190,6 +225,12 @@ def fetch_with_progress(version: str) -> None:
     from logctl.engine import apache
 
     note(f"Apache Kafka {version} is not installed: downloading about 120 MB with Maven")
+    with _download_progress("apache") as count_file:
+        apache.fetch(version, count_file)
+
+
+@contextmanager
+def _download_progress(engine: str) -> Iterator[Callable[[str], None]]:
     progress, count = Progress(), 0
 
     def count_file(name: str) -> None:
@@ -199,10 +240,10 @@ def fetch_with_progress(version: str) -> None:
             progress.show_line(f"{count} files after {progress.elapsed_s:.0f} s; {name}"[:100])
 
     try:
-        apache.fetch(version, count_file)
+        yield count_file
     except KeyboardInterrupt:
         progress.clear()
-        note("interrupted: nothing was installed; the next `logctl engine install apache` resumes the download")
+        note(f"interrupted: nothing was installed; the next `logctl engine install {engine}` resumes the download")
         raise
     finally:
         progress.clear()

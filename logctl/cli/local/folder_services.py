@@ -24,7 +24,7 @@ from logctl.local import local_nodes
 if TYPE_CHECKING:
     from logctl.local.services import LocalService
 
-DEFAULT_PORTS: Final = {"registry": 8081, "connect": 8083}
+DEFAULT_PORTS: Final = {"registry": 8081, "connect": 8083, "flink": 8085}
 """The services that --with can name, in the order of their start."""
 _STOP_S: Final = 60.0
 _POLL_S: Final = 0.2
@@ -105,6 +105,10 @@ def _prepare(wanted: Wanted) -> None:
         from logctl.services.connect import KAFKA_VERSION
 
         jars_of(KAFKA_VERSION)
+    if "flink" in wanted:
+        from logctl.cli.local.engine import flink_with_progress
+
+        flink_with_progress()
 
 
 def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: bool) -> None:

@@ -1,0 +1,52 @@
+"""logctl flink run: a local Apache Flink with its SQL gateway."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from logctl.cli.service.run_command import Port, ServiceCall, service_command
+from logctl.errors import UsageError
+
+if TYPE_CHECKING:
+    from logctl.services.runtime import ServiceMain
+
+_Heap = Annotated[str, typer.Option(metavar="SIZE", help="Largest heap of the JVM, which holds the state of all jobs.")]
+_Slots = Annotated[int, typer.Option(metavar="N", min=1, max=256, help="Task slots; each running job needs one.")]
+_Settings = Annotated[
+    list[str] | None,
+    typer.Option("-c", metavar="NAME=VALUE", help="A setting, by its Apache Flink name. May be repeated."),
+]
+
+
+def register(app: typer.Typer) -> None:
+    """Add `logctl flink`."""
+    flink = typer.Typer(no_args_is_help=True, help="Run Apache Flink on this machine, for `logctl sql --engine flink`.")
+    flink.command("run")(run_command)
+    app.add_typer(flink, name="flink")
+
+
+@service_command("flink", writes=False)
+def run_command(
+    call: ServiceCall, port: Port = 8085, heap: _Heap = "1g", slots: _Slots = 16, settings: _Settings = None
+) -> ServiceMain:
+    """Run Apache Flink and its SQL gateway in one JVM, on loopback.
+
+    `logctl sql --engine flink` finds this gateway for the same cluster. Jobs end when the service stops. It needs a
+    JDK 17, and Maven for the first start.
+
+    \b
+    Examples:
+      logctl flink run --detach
+      logctl flink run --detach --heap 4g -c parallelism.default=2
+    """
+    from logctl.cli.local.engine import flink_with_progress
+    from logctl.services.flink.supervisor import FlinkSetup, parse_flink_settings, run_flink
+
+    if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
+        raise UsageError(f"--heap {heap} is not a size", "write it like 512m or 2g")
+    given = parse_flink_settings(settings or ())
+    setup = FlinkSetup(flink_with_progress().jars, port, heap, slots, given)
+    return lambda service: run_flink(service, setup)

@@ -1,0 +1,1 @@
+"""A local Apache Flink with its SQL gateway, in one supervised JVM."""
