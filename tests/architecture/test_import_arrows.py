@@ -77,7 +77,7 @@ ARROWS = {
     "logctl.engine": {"logctl.wire", "logctl.security", *SHARED},
     "logctl.client": {"logctl", "logctl.wire", "logctl.security", "logctl.errors", *UNITS},
     "logctl.schemas": {"logctl.errors", "logctl.extras"},
-    "logctl.sql": {"logctl.wire", "logctl.errors", "logctl.extras", *UNITS},
+    "logctl.sql": {"logctl.client.partitioner", "logctl.wire", "logctl.errors", "logctl.extras", *UNITS},
     "logctl.services": {*CLIENT_LIBRARIES, *SHARED, *UNITS},
     "logctl.admin": {*CLIENT_LIBRARIES, *SHARED, *UNITS},
     "logctl.cli": {"logctl.admin", "logctl.services", "logctl.client", "logctl.sql", "logctl.tui", *SHARED, *UNITS},

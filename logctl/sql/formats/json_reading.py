@@ -1,0 +1,148 @@
+"""SQL that converts the fields of JSON documents to typed values. Pure.
+
+DuckDB's own conversions round numbers, match names by case, and give NULL for a value of another type. So fields are
+extracted as text, and only the plain form of each type is converted here. Any other form gives NULL for a field that is
+present, and `json_rewriting` then brings the document into the plain form or says why the record is unreadable.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Final
+
+from logctl.sql.database import quote_name, quote_text
+from logctl.sql.formats.column_types import INTEGER_BITS, ColumnType
+
+FieldPath = tuple[str, ...]
+Spellings = Mapping[FieldPath, str]
+"""The name that a field has in the documents, by the declared names that lead to the field."""
+
+LONG_NUMBER: Final = "-?(?:{}|[0-9]{{16,}}[.eE]|[0-9.]+[eE][-+]?[0-9]{{3}})".format(
+    "|".join(rf"[0-9]{{{digits}}}\.[0-9]{{{16 - digits}}}" for digits in range(1, 16))
+)
+"""The start of a number that may lose digits in DuckDB's JSON parser, which reads it as a double."""
+
+_DATE: Final = "[0-9]{4}-[0-9]{2}-[0-9]{2}"
+_TIME: Final = r"([01][0-9]|2[0-3]):[0-9]{2}:[0-9]{2}(\.[0-9]{1,6})?"
+_BASE64: Final = "([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?"
+MILLISECONDS_PER_DAY: Final = 86_400_000
+DAYS: Final = range(-719_162, 2_932_897)
+"""The years 1 to 9999, in days since 1970."""
+
+
+def extracted_fields(document: str, struct: ColumnType, spellings: Spellings, path: FieldPath = ()) -> str:
+    """A STRUCT with the text of each field. The expression fails for a document that is not JSON."""
+    structure = {spellings.get((*path, name), name): _text_type(member) for name, member in struct.fields()}
+    return f"json_transform({document}, {quote_text(json.dumps(structure))})"
+
+
+def field_texts(fields: str, struct: ColumnType) -> list[str]:
+    """The members of `extracted_fields`."""
+    return [f"struct_extract_at({fields}, {index + 1})" for index in range(len(struct.names))]
+
+
+def has_other_spelling(document: str, fields: str, struct: ColumnType, spellings: Spellings, path: FieldPath) -> str:
+    """Whether a field is missing only because the document writes its name in another case."""
+    is_missing = " OR ".join(f"{text} IS NULL" for text in field_texts(fields, struct))
+    spelled = ", ".join(quote_text(spellings.get((*path, name), name)) for name in struct.names)
+    folded = ", ".join(f"lower({quote_text(name)})" for name in struct.names)
+    others = f"list_filter(json_keys({document}), lambda k: k NOT IN ({spelled}) AND lower(k) IN ({folded}))"
+    return f"CASE WHEN {is_missing} THEN len({others}) > 0 ELSE false END"
+
+
+def has_long_number(document: str, fields: str, struct: ColumnType) -> str:
+    """Whether a field may have lost digits. The document is searched only if a field's text could stem from a
+    fraction."""
+    signs = []
+    for text, member in zip(field_texts(fields, struct), struct.members, strict=True):
+        if member.kind in INTEGER_BITS:
+            signs.append(f"contains({text}, '.')")
+        elif member.kind == "VARCHAR":
+            signs.append(f"{text} < ':' OR starts_with({text}, '[') OR starts_with({text}, '{{')")
+        elif member.kind == "DECIMAL" or member.is_nested:
+            signs.append(f"{text} IS NOT NULL")
+    pattern = quote_text(rf"[:,\[]\s*{LONG_NUMBER}")
+    return f"CASE WHEN {' OR '.join(signs) or 'false'} THEN regexp_matches({document}, {pattern}) ELSE false END"
+
+
+def typed_value(text: str, column_type: ColumnType, spellings: Spellings, path: FieldPath) -> str:
+    """NULL if the text is NULL or not in the plain form of the type."""
+    if column_type.is_nested:
+        return f"try({_strict(text, column_type, spellings, path, 0)})"
+    return _scalar(text, column_type)
+
+
+def _text_type(column_type: ColumnType) -> str:
+    return "JSON" if column_type.is_nested else "VARCHAR"
+
+
+def _scalar(text: str, column_type: ColumnType) -> str:
+    kind, cast = column_type.kind, f"TRY_CAST({text} AS {column_type})"
+    if kind == "VARCHAR":
+        return text
+    if kind == "BOOLEAN":
+        return f"CASE {text} WHEN 'true' THEN true WHEN 'false' THEN false END"
+    if kind in INTEGER_BITS:
+        return _where(_matches(text, r"-?[0-9]+(\.0)?"), cast)
+    if kind == "DOUBLE":
+        is_plain = f"isfinite({cast}) AND NOT contains({text}, '_') OR {text} IN ('NaN', 'Infinity', '-Infinity')"
+        return _where(is_plain, cast)
+    if kind == "DECIMAL":
+        return _where(_matches(text, rf"-?[0-9]+(\.[0-9]{{0,{column_type.scale}}}0*)?"), cast)
+    if kind == "BLOB":
+        return _where(_matches(text, _BASE64), f"from_base64({text})")
+    return _temporal(text, kind)
+
+
+def _temporal(text: str, kind: str) -> str:
+    """ISO 8601, or a number: days since 1970, milliseconds since midnight, or milliseconds since 1970."""
+    number = f"TRY_CAST({text} AS BIGINT)"
+    if kind == "DATE":
+        pattern, numbers, converted = _DATE, DAYS, f"DATE '1970-01-01' + CAST({number} AS INTEGER)"
+    elif kind == "TIME":
+        pattern, numbers, converted = _TIME, range(MILLISECONDS_PER_DAY), f"CAST(epoch_ms({number}) AS TIME)"
+    else:
+        pattern, converted = rf"{_DATE}[T ]{_TIME}(Z|\+00:00)?", f"epoch_ms({number})"
+        numbers = range(DAYS.start * MILLISECONDS_PER_DAY, DAYS.stop * MILLISECONDS_PER_DAY)
+    in_range = _where(f"{number} BETWEEN {numbers.start} AND {numbers.stop - 1}", converted)
+    from_text = _where(f"{_matches(text, pattern)} AND {text} NOT LIKE '0000%'", f"TRY_CAST({text} AS {kind})")
+    return f"CASE WHEN {_matches(text, '-?[0-9]+')} THEN {in_range} ELSE {from_text} END"
+
+
+def _strict(text: str, column_type: ColumnType, spellings: Spellings, path: FieldPath, depth: int) -> str:
+    """As `typed_value`, but the expression fails: inside a nested value, NULL would hide the fault."""
+    if column_type.kind == "VARCHAR":
+        return text
+    item = f"item{depth}"
+    if not column_type.is_nested:
+        value = _scalar(text, column_type)
+    elif column_type.kind == "STRUCT":
+        members = zip(field_texts(item, column_type), column_type.fields(), strict=True)
+        fields = ", ".join(
+            f"{quote_name(name)} := {_strict(field, member, spellings, (*path, name), depth + 1)}"
+            for field, (name, member) in members
+        )
+        is_plain = f"NOT ({has_other_spelling(text, item, column_type, spellings, path)})"
+        packed = _where(is_plain, f"struct_pack({fields})")
+        value = f"list_transform([{extracted_fields(text, column_type, spellings, path)}], lambda {item}: {packed})[1]"
+        value = _where(f"starts_with({text}, '{{')", value)
+    elif column_type.kind == "ARRAY":
+        items = f"""json_transform({text}, '["{_text_type(column_type.members[0])}"]')"""
+        converted = _strict(item, column_type.members[0], spellings, path, depth + 1)
+        value = f"list_transform({items}, lambda {item}: {converted})"
+    else:
+        entries = f"""map_entries(json_transform({text}, '"MAP(VARCHAR, {_text_type(column_type.members[0])})"'))"""
+        converted = _strict(f"struct_extract({item}, 'value')", column_type.members[0], spellings, path, depth + 1)
+        entry = f"{{'key': struct_extract({item}, 'key'), 'value': {converted}}}"
+        value = f"map_from_entries(list_transform({entries}, lambda {item}: {entry}))"
+    failure = f"CASE WHEN CAST('misfit' || left({text}, 0) AS BOOLEAN) THEN NULL END"
+    return _where(f"{text} IS NOT NULL", f"coalesce({value}, {failure})")
+
+
+def _matches(text: str, pattern: str) -> str:
+    return f"regexp_full_match({text}, {quote_text(pattern)})"
+
+
+def _where(condition: str, value: str) -> str:
+    return f"CASE WHEN {condition} THEN {value} END"

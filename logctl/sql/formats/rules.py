@@ -1,0 +1,49 @@
+"""Which columns a format can hold, and how it arranges them. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from logctl.errors import UsageError
+from logctl.sql.continuous.plan import DataFormat, SqlColumn, SqlRelation
+from logctl.sql.formats.column_types import ColumnType, row_type
+
+SCHEMA_FORMATS: Final = ("AVRO", "PROTOBUF", "JSON_SR")
+KAFKA_BYTES: Final = {"INTEGER": 4, "BIGINT": 8, "DOUBLE": 8, "VARCHAR": None, "BLOB": None}
+"""The types of Kafka's own serializers, with their size if it is fixed."""
+WINDOW_BYTES: Final = 8
+ANONYMOUS_KEY: Final = "ROWKEY"
+ANONYMOUS_VALUE: Final = "ROWVAL"
+"""The names of the only column of a schema that is not a record."""
+
+
+def is_unwrapped(columns: Sequence[SqlColumn], data_format: DataFormat) -> bool:
+    """Whether a payload is the value of the only column, without an object around it."""
+    if len(columns) != 1 or data_format not in ("JSON", "JSON_SR", "AVRO"):
+        return False
+    return columns[0].is_key or (columns[0].name == ANONYMOUS_VALUE and data_format != "JSON")
+
+
+def check_formats(relation: SqlRelation) -> None:
+    """Raises UsageError if the key format or the value format cannot hold its columns."""
+    _check_columns(relation.key_columns, relation.key_format, "KEY_FORMAT")
+    _check_columns(relation.value_columns, relation.value_format, "VALUE_FORMAT")
+
+
+def _check_columns(columns: Sequence[SqlColumn], data_format: DataFormat, setting: str) -> None:
+    hint = f"set {setting} to 'JSON' or 'AVRO'"
+    if columns and data_format == "NONE":
+        raise UsageError(f"the format NONE cannot hold the column {columns[0].name}", hint)
+    if len(columns) > 1 and data_format == "KAFKA":
+        names = ", ".join(column.name for column in columns)
+        raise UsageError(f"the format KAFKA holds a single column, not {len(columns)}: {names}", hint)
+    for name, column_type in row_type(columns).fields():
+        if not _can_hold(data_format, column_type):
+            raise UsageError(f"the format {data_format} cannot hold the column {name} of type {column_type}", hint)
+
+
+def _can_hold(data_format: DataFormat, column_type: ColumnType) -> bool:
+    if data_format == "KAFKA":
+        return column_type.kind in KAFKA_BYTES
+    return not (data_format == "DELIMITED" and column_type.is_nested)
