@@ -31,6 +31,10 @@ def open_database(
     }
     if threads is not None:
         config["threads"] = threads
+    if file is not None:
+        # A file holds a query's state. Fetching a row by index takes ten times as long from compressed columns.
+        config["force_compression"] = "uncompressed"
+    config["index_scan_max_count"] = 1 << 16  # KeyedState chooses between index and scan
     database = duckdb.connect(":memory:" if file is None else str(file), config=config)
     database.execute("SET GLOBAL TimeZone = 'UTC'")
     database.execute("SET enable_progress_bar = false")

@@ -1,0 +1,55 @@
+"""The stream time of each input partition and the query's watermark, stored with the state."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    import duckdb
+
+# Precedes every ROWTIME.
+NO_TIME: Final = -1
+
+
+@dataclass
+class EventTime:
+    """`stream_times_ms`: by side of the join ("l" or "r") and partition. Both sides may read the same topic."""
+
+    stream_times_ms: dict[str, dict[int, int]]
+    watermark_ms: int = NO_TIME
+
+    @staticmethod
+    def create_table(database: duckdb.DuckDBPyConnection) -> None:
+        database.execute(
+            "CREATE TABLE IF NOT EXISTS state_event_time AS "
+            f"""SELECT '{{"l": [], "r": []}}' AS stream_times, {NO_TIME}::BIGINT AS watermark_ms"""
+        )
+
+    @classmethod
+    def load(cls, database: duckdb.DuckDBPyConnection) -> EventTime:
+        [(text, watermark_ms)] = database.execute("SELECT stream_times, watermark_ms FROM state_event_time").fetchall()
+        return cls({side: dict(pairs) for side, pairs in json.loads(text).items()}, watermark_ms)
+
+    def store(self, database: duckdb.DuckDBPyConnection) -> None:
+        text = json.dumps({side: list(times.items()) for side, times in self.stream_times_ms.items()})
+        database.execute(f"UPDATE state_event_time SET stream_times = '{text}', watermark_ms = {self.watermark_ms}")
+
+    def reached_ms(
+        self, topics: Mapping[str, str], partitions: Collection[tuple[str, int]], idle: Collection[tuple[str, int]]
+    ) -> int:
+        """The lowest stream time of the partitions that are not idle, or the highest stream time if all are idle.
+
+        `topics`: by side, for the inputs that move the watermark."""
+        idle = set(idle)
+        active = [
+            self.stream_times_ms[side].get(partition, NO_TIME)
+            for side, side_topic in topics.items()
+            for topic, partition in partitions
+            if topic == side_topic and (topic, partition) not in idle
+        ]
+        if active:
+            return min(active)
+        return max((time_ms for side in topics for time_ms in self.stream_times_ms[side].values()), default=NO_TIME)

@@ -1,0 +1,134 @@
+"""Decodes the new records of one input and gives each row its place in time.
+
+The stages of a step pass rows with these columns:
+
+    l, r           structs with the columns of the source and the joined relation, so that `l."NAME"` finds a field
+    _time_ms       ROWTIME
+    _arrival_ms    the higher of the partition's stream time and the watermark when the record was read
+    _order         stream time, partition, offset: follows the offsets of a partition, and merges partitions by time
+    _is_tombstone  the record's value is null
+    _has_failed    an expression has failed for the row
+    _key           only for a table: identifies the row
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.sql.continuous.event_time import EventTime
+from logctl.sql.continuous.plan import QueryPlan, SqlRelation
+from logctl.sql.continuous.step_tables import StepTables
+from logctl.sql.database import quote_name
+from logctl.sql.formats.decoding import RowDecoder
+
+if TYPE_CHECKING:
+    from logctl.sql.schemas import SqlSchemas
+    from logctl.wire.record_chunk import RecordChunk
+
+ORDER_TYPE: Final = "STRUCT(t BIGINT, p INTEGER, o BIGINT)"
+
+
+class FirstUnreadable(NamedTuple):
+    topic: str
+    partition: int
+    offset: int
+    reason: str
+
+
+class LoadedInput(NamedTuple):
+    rows: int = 0
+    unreadable: int = 0
+    first_unreadable: FirstUnreadable | None = None
+
+
+class QueryInput:
+    """`side`: "l" or "r". `load` fills the temporary table `table`."""
+
+    def __init__(self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas) -> None:
+        self.side = side
+        self.relation = plan.inputs["lr".index(side)]
+        self.table = f"step_input_{side}"
+        self._tables = tables
+        self._decoder = RowDecoder(self.relation, schemas)
+        self._fields = _used_fields(plan, self.relation)
+        self._key_fields = _key_fields(self.relation)
+        self.row_type = _struct_type(self._fields)
+        self.key_type = _struct_type(self._key_fields)
+        self._needs_stream_time = _needs_stream_time(plan)
+
+    def load(self, chunks: Sequence[RecordChunk], time: EventTime) -> LoadedInput:
+        """Also advances the stream times. A table's records without a key are left out and count as failed."""
+        records = sum(chunk.rows for chunk in chunks)
+        if not records:
+            return LoadedInput()
+        unreadable = self._decoder.decode(self._tables.database, chunks, f"step_decoded_{self.side}")
+        times_ms = time.stream_times_ms[self.side]
+        rows = self._tables.fill(self.table, self._query(times_ms, time.watermark_ms))
+        self._tables.failed_rows += records - unreadable.count - rows
+        highest = self._tables.database.execute(f"SELECT _order.p, max(_order.t) FROM {self.table} GROUP BY 1")
+        for partition, time_ms in highest.fetchall():
+            times_ms[partition] = max(time_ms, times_ms.get(partition, time_ms))
+        if not unreadable.count:
+            return LoadedInput(rows)
+        first = FirstUnreadable(self.relation.topic, unreadable.partition, unreadable.offset, unreadable.reason)
+        return LoadedInput(rows, unreadable.count, first)
+
+    def _query(self, times_ms: dict[int, int], watermark_ms: int) -> str:
+        columns = f"{_struct(self._fields)} AS {self.side}, _is_tombstone"
+        condition = "true"
+        if self.relation.kind == "TABLE":
+            columns += f", {_struct(self._key_fields)} AS _key"
+            condition = "decoded._key IS NOT NULL"
+        rows = (
+            f"SELECT {columns}, ROWTIME AS _time_ms, ROWPARTITION AS _partition, ROWOFFSET AS _offset "
+            f"FROM step_decoded_{self.side} AS decoded WHERE {condition}"
+        )
+        if self._needs_stream_time:
+            before = f"MAP({list(times_ms)}::INTEGER[], {list(times_ms.values())}::BIGINT[])[_partition]"
+            running = "max(_time_ms) OVER (PARTITION BY _partition ORDER BY _offset ROWS UNBOUNDED PRECEDING)"
+            stream_time = f"greatest({before}, {running})"
+        else:
+            stream_time = "_time_ms"
+        return (
+            "SELECT * EXCLUDE (_partition, _offset, _stream_time_ms), false AS _has_failed, "
+            f"greatest(_stream_time_ms, {watermark_ms}) AS _arrival_ms, "
+            f"{{'t': _stream_time_ms, 'p': _partition, 'o': _offset}}::{ORDER_TYPE} AS _order "
+            f"FROM (SELECT *, {stream_time} AS _stream_time_ms FROM ({rows}))"
+        )
+
+
+def _needs_stream_time(plan: QueryPlan) -> bool:
+    """Only plain aggregates over a stream depend neither on time nor on order."""
+    if plan.window or plan.join or plan.source.kind == "TABLE" or not (plan.group_by or plan.aggregates):
+        return True
+    return any(call.function.endswith("_BY_OFFSET") for call in plan.aggregates)
+
+
+def _used_fields(plan: QueryPlan, relation: SqlRelation) -> dict[str, str]:
+    """Leaves out the columns whose names occur in no expression: joins keep these fields in the state."""
+    expressions = [*plan.outputs, *plan.group_by, plan.where, *(call.argument for call in plan.aggregates)]
+    if plan.join is not None:
+        expressions += [plan.join.left_key, plan.join.right_key]
+    text = " ".join(expression.sql for expression in expressions if expression is not None)
+    fields = {"ROWTIME": "BIGINT"}
+    optional = {"ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"} | {c.name: c.type for c in relation.columns}
+    if relation.window_size_ms is not None:
+        fields |= {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
+    return fields | {name: field_type for name, field_type in optional.items() if quote_name(name)[1:-1] in text}
+
+
+def _key_fields(relation: SqlRelation) -> dict[str, str]:
+    fields = {column.name: column.type for column in relation.key_columns}
+    if not fields:
+        return {"_key": "BLOB"}
+    return fields if relation.window_size_ms is None else fields | {"WINDOWSTART": "BIGINT"}
+
+
+def _struct(fields: dict[str, str]) -> str:
+    values = (f"{quote_name(name)} := decoded.{quote_name(name)}::{field_type}" for name, field_type in fields.items())
+    return f"struct_pack({', '.join(values)})"
+
+
+def _struct_type(fields: dict[str, str]) -> str:
+    return f"STRUCT({', '.join(f'{quote_name(name)} {field_type}' for name, field_type in fields.items())})"
