@@ -16,7 +16,7 @@ from typing import Final, cast
 from sqlglot import exp
 from sqlglot.tokens import TokenType
 
-from logctl.sql.ksql import column_types
+from logctl.sql.ksql import type_rules
 from logctl.sql.ksql.refusals import QUESTION_HINT, refusal
 from logctl.sql.ksql.tokens import UNIT_MS, TokenCursor
 
@@ -116,7 +116,7 @@ class ExpressionParser(TokenCursor):
             self.fail("A subquery is not supported.", "Give the inner query a name with CREATE ... AS SELECT.")
         if self.word() == "DISTINCT":
             self.fail("DISTINCT is not supported.", "Use GROUP BY.")
-        if self.word() in ("INTERVAL", *column_types.TIME_TYPES) and self._next.token_type == TokenType.STRING:
+        if self.word() in ("INTERVAL", *type_rules.TIME_TYPES) and self._next.token_type == TokenType.STRING:
             self.fail(f"A literal of the form {self.word()} '...' is not supported.", "Use CAST or TIMESTAMPADD.")
         if self.take("("):
             inner = self.expect_expression()
@@ -204,18 +204,18 @@ def cast_node(operand: exp.Expression, type_: str) -> exp.Cast:
 @lru_cache(maxsize=256)
 def data_type(type_: str) -> exp.DataType:
     """sqlglot's form of a type. The result is shared: copy it before it joins a tree."""
-    family = column_types.family(type_)
+    family = type_rules.family(type_)
     parts: list[exp.Expr] = []
     if family == "STRUCT":
-        fields = column_types.struct_fields(type_).items()
+        fields = type_rules.struct_fields(type_).items()
         parts = [exp.ColumnDef(this=identifier(name), kind=data_type(part).copy()) for name, part in fields]
     elif family in ("ARRAY", "MAP"):
         parts = [data_type("VARCHAR").copy()] if family == "MAP" else []
-        parts.append(data_type(column_types.element_type(type_)).copy())
+        parts.append(data_type(type_rules.element_type(type_)).copy())
     elif family == "DECIMAL":
-        parts = [exp.DataTypeParam(this=exp.Literal.number(digits)) for digits in column_types.decimal_digits(type_)]
+        parts = [exp.DataTypeParam(this=exp.Literal.number(digits)) for digits in type_rules.decimal_digits(type_)]
     kind = exp.DType.__members__.get({"INTEGER": "INT", "BLOB": "VARBINARY"}.get(family, family), exp.DType.UNKNOWN)
-    return exp.DataType(this=kind, expressions=parts, nested=column_types.is_nested(type_))
+    return exp.DataType(this=kind, expressions=parts, nested=type_rules.is_nested(type_))
 
 
 def _depth(tree: exp.Expr) -> int:

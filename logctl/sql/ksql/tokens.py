@@ -12,10 +12,10 @@ from sqlglot.errors import TokenError
 from sqlglot.parser import Parser
 from sqlglot.tokens import Token, Tokenizer, TokenType
 
-from logctl.sql.ksql.column_types import MAX_PRECISION, SIMPLE_TYPES, decimal_type, map_type, struct_type
 from logctl.sql.ksql.refusals import refusal
 from logctl.sql.ksql.script import lexemes
 from logctl.sql.ksql.statements import TextPosition
+from logctl.sql.ksql.type_rules import MAX_PRECISION, SIMPLE_TYPES, decimal_type, map_type, struct_type
 
 T = TypeVar("T")
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.sql.ksql.script import lexemes
 
-NULL_TYPE: Final = "NULL"
+NULL_TYPE: Final = '"NULL"'
 """The type of the literal NULL, until a cast or another operand gives it a type."""
 INTEGER_TYPES: Final = ("INTEGER", "BIGINT")
 TIME_TYPES: Final = ("DATE", "TIME", "TIMESTAMP")
@@ -95,7 +95,7 @@ def ksql_type_name(type_: str) -> str:
         case "STRUCT":
             fields = (f"{ksql_name(name)} {ksql_type_name(part)}" for name, part in struct_fields(type_).items())
             return f"STRUCT<{', '.join(fields)}>"
-    return {"VARCHAR": "STRING", "BLOB": "BYTES"}.get(type_, type_)
+    return {"VARCHAR": "STRING", "BLOB": "BYTES", NULL_TYPE: "NULL"}.get(type_, type_)
 
 
 def ksql_name(name: str) -> str:
