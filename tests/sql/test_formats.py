@@ -142,7 +142,7 @@ def test_the_format_kafka_is_that_of_kafkas_serializers(database, column_type, l
     assert [record[:2] for record in records] == [(payload, payload), (None, payload)]
     rows, unreadable = decoded(database, relation, [payload, None, payload], [None, payload, b"\xff"])
     assert rows == [(None, value), (value, None)]
-    assert unreadable.offset == 2 and unreadable.reason.startswith("the key ")
+    assert (unreadable.offset, unreadable.reason[:8]) == (2, "the key ")
 
 
 SCALARS = {
@@ -238,6 +238,8 @@ def test_a_record_without_a_timestamp_is_unreadable(database):
         (relation_of({"A": "BLOB", "B": "BLOB"}, value_format="KAFKA"), "KAFKA holds a single column, not 2: A, B"),
         (relation_of({"A": "DATE[]"}, value_format="DELIMITED"), "DELIMITED cannot hold the column A"),
         (relation_of({"A": "DATE"}, {"K": "BLOB"}, key_format="NONE"), "NONE cannot hold the column K"),
+        (relation_of({"A B": "DATE"}, value_format="AVRO"), "AVRO cannot hold a field with the name A B"),
+        (relation_of({"A": "DATE[][]"}, value_format="PROTOBUF"), "PROTOBUF cannot hold the type DATE"),
         (relation_of({"A": "MAP(INTEGER, DATE)"}), "cannot have a column of the type MAP"),
     ],
 )

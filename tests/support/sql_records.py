@@ -14,8 +14,8 @@ from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 
 def relation_of(values: dict[str, str], keys: dict[str, str] | None = None, topic="t", **settings) -> SqlRelation:
-    columns = [SqlColumn(name, type, True) for name, type in (keys or {}).items()]
-    columns += [SqlColumn(name, type) for name, type in values.items()]
+    columns = [SqlColumn(name, kind, True) for name, kind in (keys or {}).items()]
+    columns += [SqlColumn(name, kind) for name, kind in values.items()]
     return SqlRelation("S", "STREAM", topic, tuple(columns), **settings)
 
 

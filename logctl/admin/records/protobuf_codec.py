@@ -76,6 +76,11 @@ class ProtobufCodec:
         indexes = self._indexes[name]
         return (b"\0" if indexes == (0,) else b"".join(map(zigzag, (len(indexes), *indexes)))) + data
 
+    def indexed_class(self, payload: bytes) -> tuple[Any, int]:
+        """The class of the message that the payload's indexes select, and the position behind them."""
+        name, position = self._indexed_name(payload)
+        return type(self._new(name)), position
+
     def _new(self, name: str) -> Any:
         return message_factory.GetMessageClass(self._pool.FindMessageTypeByName(name))()
 

@@ -41,13 +41,19 @@ class UnusableSchema(OperationFailed):
     """The registry lacks the schema, or the schema is invalid."""
 
 
+class UnknownSubject(UnusableSchema):
+    """The registry lacks the subject, or that version of it."""
+
+
 class RegisteredCodec(NamedTuple):
-    """`has_rules`: the schema has rules that serializers must run, such as the encryption of fields."""
+    """`has_rules`: the schema has rules that serializers must run, such as the encryption of fields. `schema`: as
+    parsed."""
 
     id: int
     schema_type: str
     codec: Codec
     has_rules: bool = False
+    schema: Any = None
 
     def encode(self, document: Any, message: str = "") -> bytes:
         """Raises ValueError."""
@@ -149,6 +155,11 @@ class RecordSchemas:
         with self._lock:
             return self._ask(lambda registry: _of_subject(registry, subject, version))
 
+    def register(self, subject: str, source: SchemaSource) -> RegisteredCodec:
+        """Add the schema to the subject, unless the subject has it. Raises as `of_id`."""
+        with self._lock:
+            return self._ask(lambda registry: _compiled(registry, registry.register(subject, source), source))
+
     def _ask(self, request: Callable[[SchemaRegistryClient], RegisteredCodec]) -> RegisteredCodec:
         from logctl.admin.schemas.client import SchemaRegistryClient
 
@@ -191,7 +202,7 @@ def _of_subject(registry: SchemaRegistryClient, subject: str, version: int | Non
     if found is None:
         missing = f"subject {subject}" if version is None else f"version {version} of subject {subject}"
         hint = "`logctl schema list` shows the subjects, and `logctl schema register` adds a schema"
-        raise UnusableSchema(f"the schema registry has no {missing}", hint)
+        raise UnknownSubject(f"the schema registry has no {missing}", hint)
     return _compiled(registry, found.id, found.source)
 
 
@@ -200,12 +211,13 @@ def _compiled(registry: SchemaRegistryClient, schema_id: int, source: SchemaSour
     from logctl.schemas.formats import InvalidSchema
 
     try:
-        codec = _codec(SchemaLoader(registry).parse(source))
+        schema = SchemaLoader(registry).parse(source)
+        codec = _codec(schema)
     except (InvalidSchema, MissingReference, ValueError, RecursionError) as error:
         raise UnusableSchema(f"the schema with the id {schema_id} cannot be used: {error}") from None
     rules = source.extras.get("ruleSet")
     has_rules = isinstance(rules, dict) and bool(rules.get("domainRules") or rules.get("encodingRules"))
-    return RegisteredCodec(schema_id, source.schema_type, codec, has_rules)
+    return RegisteredCodec(schema_id, source.schema_type, codec, has_rules, schema)
 
 
 def _codec(schema: Any) -> Codec:

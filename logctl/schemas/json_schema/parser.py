@@ -38,6 +38,7 @@ class JsonSchema(Schema):
         except (ValueError, TypeError, AttributeError) as error:
             raise invalid_at("#", f"an id or an anchor is invalid: {shortened(str(error))}") from None
         self._nodes = build_graph(self.document, self._registry.resolver(base), checked)
+        self.root = self._nodes[0]
         self.text = write_json(self.document)
 
     @cached_property

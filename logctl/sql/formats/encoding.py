@@ -11,7 +11,7 @@ from logctl.sql.continuous.plan import DataFormat, SqlColumn, SqlRelation
 from logctl.sql.database import quote_name, quote_text
 from logctl.sql.formats.column_types import TEMPORAL, ColumnType, row_type
 from logctl.sql.formats.payloads import required_schemas
-from logctl.sql.formats.rules import SCHEMA_FORMATS, WINDOW_BYTES, check_formats, is_unwrapped
+from logctl.sql.formats.rules import SCHEMA_FORMATS, WINDOW_BYTES, check_writable, is_unwrapped
 from logctl.sql.schemas import SqlSchemas
 from logctl.wire.records import NewRecord
 
@@ -24,7 +24,7 @@ class RowEncoder:
     schemas with the first record."""
 
     def __init__(self, relation: SqlRelation, schemas: SqlSchemas | None) -> None:
-        check_formats(relation)
+        check_writable(relation)
         self._relation = relation
         self._schemas = schemas
         self._encoders: dict[str, Callable[[str], bytes]] = {}
@@ -89,7 +89,7 @@ def _payload(columns: Sequence[SqlColumn], data_format: DataFormat) -> str:
         return _kafka_payload(fields[0][0], fields[0][1].kind)
     if data_format == "DELIMITED":
         return "encode(" + " || ',' || ".join(f"coalesce({_delimited(*field)}, '')" for field in fields) + ")"
-    values = [(name, _json_value(name, member, data_format in ("AVRO", "PROTOBUF"), 0)) for name, member in fields]
+    values = [(name, _json_value(name, member, has_schema, 0)) for name, member in fields]
     document = f"struct_pack({', '.join(f'{name} := {value}' for name, value in values)})"
     if has_schema:
         return f"CAST(to_json({document}) AS VARCHAR)"

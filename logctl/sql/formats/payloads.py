@@ -30,18 +30,18 @@ def required_schemas(schemas: SqlSchemas | None, data_format: DataFormat) -> Sql
 def to_objects(
     payloads: BinaryColumn, columns: Sequence[SqlColumn], data_format: DataFormat, schemas: SqlSchemas | None
 ) -> DecodedColumn:
-    """The document of an unreadable payload is empty, not null. Its error completes "the value ..."."""
+    """The document of an unreadable payload is neither JSON nor null. Its error completes "the value ..."."""
     errors: dict[int, str] = {}
     documents = payloads
     if data_format == "DELIMITED":
         return _from_delimited(payloads, [column.name for column in columns])
     if data_format in SCHEMA_FORMATS:
-        has_id = _has_schema_id(payloads)
         documents, failed = required_schemas(schemas, data_format).to_json(payloads)
         errors = {row: f"cannot be decoded: {reason}" for row, reason in failed.items()}
-        if without_id := np.flatnonzero(payloads.is_present & ~has_id).tolist():
-            errors |= dict.fromkeys(without_id, f"does not begin with a schema id, as the format {data_format} needs")
-            documents = with_rows(documents, dict.fromkeys(without_id, b""))
+        for row in np.flatnonzero(payloads.is_present & ~_has_schema_id(payloads)).tolist():
+            payload = payloads.data[payloads.bounds[row] : payloads.bounds[row + 1]].tobytes()
+            if not is_json(payload):  # a masked payload is JSON
+                errors[row] = f"does not begin with a schema id, as the format {data_format} needs"
         documents = documents._replace(is_present=payloads.is_present)
     if is_unwrapped(columns, data_format):
         documents = _wrapped(documents, columns[0], data_format, errors)
@@ -72,7 +72,8 @@ def _wrapped(
         if not document or (may_be_record and document.startswith(b"{") and column.name not in ("ROWKEY", "ROWVAL")):
             continue
         if b"," in document and not is_json(document):  # the text after a comma would become another field
-            rows[row], errors[row] = b"", "is not JSON"
+            rows[row] = b""
+            errors.setdefault(row, "is not JSON")
         else:
             rows[row] = prefix + document + b"}"
     return BinaryColumn.from_list(rows)

@@ -31,6 +31,28 @@ def check_formats(relation: SqlRelation) -> None:
     _check_columns(relation.value_columns, relation.value_format, "VALUE_FORMAT")
 
 
+def check_writable(relation: SqlRelation) -> None:
+    """As `check_formats`, and also if no schema can be written for the columns."""
+    check_formats(relation)
+    _check_schema(row_type(relation.value_columns), relation.value_format)
+    key, key_format = row_type(relation.key_columns), relation.key_format
+    _check_schema(key.members[0] if is_unwrapped(relation.key_columns, key_format) else key, key_format)
+
+
+def _check_schema(column_type: ColumnType, data_format: DataFormat) -> None:
+    for name in column_type.names if data_format in ("AVRO", "PROTOBUF") else ():
+        if not (name.isascii() and name.isidentifier()):
+            raise UsageError(
+                f"the format {data_format} cannot hold a field with the name {name}",
+                "use a name of ASCII letters, digits and underscores that does not begin with a digit",
+            )
+    for member in column_type.members:
+        if data_format == "PROTOBUF" and {column_type.kind, member.kind} <= {"ARRAY", "MAP"}:
+            hint = "put the inner array or map into a STRUCT, or use the format AVRO"
+            raise UsageError(f"the format PROTOBUF cannot hold the type {column_type}", hint)
+        _check_schema(member, data_format)
+
+
 def _check_columns(columns: Sequence[SqlColumn], data_format: DataFormat, setting: str) -> None:
     hint = f"set {setting} to 'JSON' or 'AVRO'"
     if columns and data_format == "NONE":
