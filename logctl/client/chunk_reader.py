@@ -27,8 +27,8 @@ from logctl.wire.record_chunk import RecordChunk, UnpackedBatch, chunk_of
 from logctl.wire.records import HEADER_BYTES, InvalidRecord, check_batch
 
 FETCH_BYTES: Final = 8 << 20
-_LEAST_BYTES: Final = 256 << 10
-"""Asked of one leader or partition, however many share `fetch_bytes`."""
+_LEAST_BYTES: Final = 1100 << 10
+"""Asked of one leader or partition, however many share `fetch_bytes`: a batch of the usual largest size fits."""
 _POLL_BYTES: Final = 8 << 20
 """Unpacked. A poll exceeds this by one batch at most."""
 _LONGEST_WAIT_S: Final = 0.5
@@ -195,9 +195,10 @@ class ChunkReader(Consumer):
         request.max_wait_ms = int(self._wait_s * 1000)
         least_bytes = min(_LEAST_BYTES, self.fetch_bytes)
         request.max_bytes = max(least_bytes, self.fetch_bytes // max(1, len(self._cluster.brokers)))
+        sharing = sum(self._stops[partition] is None for partition in partitions) or 1
         for topic in request.topics:
             for entry in topic.partitions:
-                entry.partition_max_bytes = max(least_bytes, request.max_bytes // len(partitions))
+                entry.partition_max_bytes = max(least_bytes, request.max_bytes // sharing)
         return request
 
     def _absorb_one(self, cursor: _Cursor, answer: Any) -> list[_Portion]:

@@ -1,0 +1,89 @@
+"""A declared stream or table in the FROM clause of a question. A table gives the latest value of each key."""
+
+from __future__ import annotations
+
+import duckdb
+
+from logctl.admin.sql.question_reads import QuestionReads, RecordParts, TopicSpans
+from logctl.admin.sql.topic_source import SourcePlan, columns_hint, offset_count, unreadable_failure, unreadable_notice
+from logctl.sql.arrow import ChunkTable, query_arrays
+from logctl.sql.continuous.plan import SqlRelation
+from logctl.sql.database import quote_name
+from logctl.sql.formats.decoding import RowDecoder
+from logctl.sql.questions.pushdown import ReadBounds
+from logctl.sql.questions.streamed_query import ArrayScan, TableFeed
+from logctl.sql.questions.syntax import QuestionSyntax, TableReference
+from logctl.sql.questions.topic_rows import RecordCount
+
+_PSEUDO_COLUMNS = ("ROWTIME", "ROWPARTITION", "ROWOFFSET")
+"""Not part of `*`, unless the question names them."""
+_DECODED = "decoded"
+_REGISTRY_FORMATS = {"AVRO", "PROTOBUF", "JSON_SR"}
+
+
+class DeclaredSource:
+    """A QuestionSource. `database`: a connection of its own."""
+
+    def __init__(
+        self,
+        reads: QuestionReads,
+        database: duckdb.DuckDBPyConnection,
+        table: TableReference,
+        relation: SqlRelation,
+        syntax: QuestionSyntax,
+    ) -> None:
+        self._reads = reads
+        self._database = database
+        self._table = table
+        self._relation = relation
+        self._topic = reads.find_topic(relation.topic, in_any_case=False)
+        uses_registry = not _REGISTRY_FORMATS.isdisjoint((relation.key_format, relation.value_format))
+        self._decoder = RowDecoder(relation, reads.schemas if uses_registry else None)
+        named = {name.upper() for name in syntax.names}
+        self._columns = [column.name for column in relation.key_columns]
+        self._columns += ["WINDOWSTART", "WINDOWEND"] if relation.window_size_ms is not None else []
+        self._columns += [column.name for column in relation.value_columns]
+        self._columns += [name for name in _PSEUDO_COLUMNS if name in named]
+        self._spans: TopicSpans = {}
+        self._unreadable = RecordCount()
+
+    def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
+        self._spans = self._reads.spans(self._topic, ReadBounds())
+
+    def plan(self, stream: str) -> SourcePlan:
+        self._decoder.decode(self._database, [], _DECODED)
+        schema, _ = query_arrays(self._database, f"FROM {_DECODED}")
+        rows = quote_name(stream)
+        if self._relation.kind == "TABLE":
+            rows = (
+                f"(FROM (FROM {rows} WHERE _key IS NOT NULL "
+                "QUALIFY rank() OVER (PARTITION BY _key, ROWPARTITION ORDER BY ROWOFFSET DESC) = 1) "
+                "QUALIFY rank() OVER (PARTITION BY _key ORDER BY ROWTIME DESC, ROWPARTITION DESC) = 1)"
+            )
+        select = f"SELECT {', '.join(map(quote_name, self._columns))} FROM {rows} WHERE NOT _is_tombstone"
+        return SourcePlan(TableFeed(schema, self._scan), select, offset_count(self._spans))
+
+    def search_fields(self, *, only_undecided: bool) -> bool:
+        return False
+
+    def notices(self) -> list[str]:
+        return unreadable_notice(self._topic, self._unreadable, "left out")
+
+    def column_list(self) -> str:
+        return columns_hint(f"{self._relation.kind.lower()} {self._relation.name}", self._columns)
+
+    def _scan(self) -> ArrayScan:
+        unreadable = self._unreadable = RecordCount()
+        is_table = self._relation.kind == "TABLE"
+        for chunk, key_ids in self._reads.chunks(self._spans, RecordParts(), with_key_ids=is_table):
+            unreadable.add(*self._decoder.decode(self._database, [chunk], _DECODED))
+            if unreadable.count and self._reads.options.strict:
+                raise unreadable_failure(self._topic, unreadable)
+            select = f"FROM {_DECODED}"
+            if key_ids is not None:
+                self._database.register("key_ids", ChunkTable([chunk._replace(keys=key_ids)]))
+                select = (
+                    f"SELECT d.* REPLACE (k._key AS _key) FROM {_DECODED} d "
+                    "JOIN key_ids k ON k._partition = d.ROWPARTITION AND k._offset = d.ROWOFFSET"
+                )
+            yield from query_arrays(self._database, select)[1]

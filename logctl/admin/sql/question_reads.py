@@ -1,0 +1,162 @@
+"""What the tables of one question share: the offsets at its start, the masks, the registry, progress, cancelling."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Iterator, Mapping
+from contextlib import closing
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from logctl.admin.sql.answer import SqlOptions
+from logctl.admin.sql.masking import chunk_masker
+from logctl.client.chunk_reader import FETCH_BYTES, ChunkReader, OffsetsGone
+from logctl.client.deadline import Deadline
+from logctl.client.names import check_name, near_names, unknown_topics
+from logctl.client.positions import Position, PositionKind, Range, TopicPartition, ranges, resolve
+from logctl.client.routing import refusal
+from logctl.errors import Cancelled, OperationFailed
+from logctl.sql.questions.pushdown import ReadBounds
+from logctl.wire import errors
+from logctl.wire.record_chunk import BinaryColumn, RecordChunk
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+    from logctl.sql.schemas import SqlSchemas
+
+TopicSpans = Mapping[TopicPartition, Range]
+
+_FIRST_FETCH_BYTES: Final = 64 << 10
+"""Doubled with each poll, so that a question with LIMIT fetches little."""
+_POLL_S: Final = 0.2
+
+
+class RecordParts(NamedTuple):
+    """The parts of records that are copied out of the batches."""
+
+    keys: bool = True
+    values: bool = True
+    headers: bool = False
+
+
+class MaskedChunk(NamedTuple):
+    """`key_ids`: with masks, a stand-in for each key that is equal where the keys are, and tells nothing else."""
+
+    chunk: RecordChunk
+    key_ids: BinaryColumn | None
+
+
+class QuestionReads:
+    """Raises UsageError for masking rules that cannot be used."""
+
+    def __init__(self, session: Session, options: SqlOptions) -> None:
+        self.options = options
+        self.notices: dict[str, None] = {}
+        """An ordered set."""
+        self.offsets_read = 0
+        self.offsets_total = 0
+        self._session = session
+        self._masked = chunk_masker(session, options)
+        self._secret = os.urandom(16)
+        self._held: dict[str, dict[TopicPartition, Range]] = {}
+        self._reported = (0, 0)
+
+    @cached_property
+    def schemas(self) -> SqlSchemas:
+        from logctl.admin.sql.registry_schemas import registry_schemas
+
+        return registry_schemas(self._session.renewed())
+
+    @cached_property
+    def has_registry(self) -> bool:
+        from logctl.admin.records.record_view import record_view
+
+        return record_view().connect(self._session.renewed()).schemas.has_registry
+
+    def turn(self) -> None:
+        """Report progress. Raises Cancelled."""
+        if self._session.deadline.cancelled or (self.options.cancelled and self.options.cancelled.is_set()):
+            raise Cancelled("the question was cancelled")
+        if (progress := (self.offsets_read, max(self.offsets_read, self.offsets_total))) != self._reported:
+            self._reported = progress
+            self.options.on_progress(*progress)
+
+    def find_topic(self, name: str, *, in_any_case: bool = True) -> str:
+        """The topic of this name, or the only one whose name differs by case. Fixes its end offsets. Raises
+        OperationFailed, AccessDenied and UsageError."""
+        if name in self._held:
+            return name
+        check_name(name)
+        cluster, deadline = self._session.cluster, self._deadline()
+        [entry] = cluster.refresh(deadline, [name]).topics
+        if entry.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+            existing = [topic.name for topic in cluster.refresh(deadline, None).topics]
+            alike = [topic for topic in existing if topic.lower() == name.lower() and topic != name]
+            if len(alike) == 1 and in_any_case:
+                return self.find_topic(alike[0], in_any_case=False)
+            if alike or near_names(name, existing):
+                raise unknown_topics([name], existing)
+            raise OperationFailed(f"topic {name} does not exist", "run `logctl topic list` to see the topics")
+        if entry.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
+            raise refusal(f"topic {name}", entry.error_code)
+        self._held[name] = ranges(cluster, [(name, number) for number in range(len(entry.partitions))], True, deadline)
+        return name
+
+    def partition_count(self, topic: str) -> int:
+        return len(self._held[topic])
+
+    def spans(self, topic: str, bounds: ReadBounds) -> dict[TopicPartition, Range]:
+        """The offsets to read. Timestamps need not ascend, so only the earliest time shortens a span."""
+        held = {place: span for place, span in self._held[topic].items() if bounds.has_partition(place[1])}
+        starts = {place: span.first for place, span in held.items()}
+        if bounds.times_ms.lowest > 0 and held:
+            earliest = Position(PositionKind.TIME, bounds.times_ms.lowest)
+            starts = resolve(self._session.cluster, earliest, held, True, self._deadline())
+        spans = {
+            place: Range(max(first, starts[place], bounds.offsets.lowest), min(end, bounds.offsets.highest + 1))
+            for place, (first, end) in held.items()
+        }
+        return {place: span for place, span in spans.items() if span.first < span.end}
+
+    def skip_deleted(self, gone: OffsetsGone) -> None:
+        """Begin at the first offsets that the topic has now."""
+        held = self._held[gone.partition[0]]
+        for place, now in ranges(self._session.cluster, held, True, self._deadline()).items():
+            held[place] = held[place]._replace(first=max(held[place].first, now.first))
+        self.notices[f"{gone.message}; the answer is without them"] = None
+
+    def chunks(
+        self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool = False, with_key_ids: bool = False
+    ) -> Iterator[MaskedChunk]:
+        """A sample does not count as progress."""
+        reader = ChunkReader(
+            self._session.cluster,
+            spans,
+            with_keys=parts.keys,
+            with_values=parts.values,
+            with_headers=parts.headers,
+            timeout_s=self._session.timeout_s,
+            fetch_bytes=_FIRST_FETCH_BYTES,
+        )
+        with closing(reader):
+            while not reader.is_finished:
+                self.turn()
+                before = sum(reader.positions.values())
+                polled = reader.poll(_POLL_S)
+                if not is_sample:
+                    self.offsets_read += sum(reader.positions.values()) - before
+                    reader.fetch_bytes = min(FETCH_BYTES, 2 * reader.fetch_bytes)
+                for _, chunk in polled:
+                    if self._masked is None:
+                        yield MaskedChunk(chunk, None)
+                    else:
+                        yield MaskedChunk(self._masked(chunk), self._key_ids(chunk.keys) if with_key_ids else None)
+
+    def _key_ids(self, keys: BinaryColumn) -> BinaryColumn:
+        return BinaryColumn.from_list(
+            [key and hashlib.blake2s(key, key=self._secret, digest_size=16).digest() for key in keys.to_list()]
+        )
+
+    def _deadline(self) -> Deadline:
+        return Deadline(self._session.timeout_s)

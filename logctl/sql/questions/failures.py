@@ -1,0 +1,47 @@
+"""DuckDB's errors as errors for the operator."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Final
+
+import duckdb
+
+from logctl.errors import LogctlError, OperationFailed, UsageError
+
+_UNKNOWN_COLUMN: Final = re.compile(
+    r"Referenced (column|table) .* (was )?not found|Could not find key|does not have a column|"
+    r"does not exist on (left|right) side|in EXCLUDE list not found|No matching columns"
+)
+_MISTAKES: Final = (duckdb.ProgrammingError, duckdb.NotSupportedError)
+_LONGEST_MESSAGE: Final = 600
+
+
+def names_unknown_column(error: Exception) -> bool:
+    return isinstance(error, duckdb.BinderException) and _UNKNOWN_COLUMN.search(str(error)) is not None
+
+
+def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlError:
+    """`remarks`: about the types of fields, which may explain the error."""
+    text = str(error)
+    if isinstance(error, duckdb.OutOfMemoryException) or "Out of Memory Error" in text:
+        return OperationFailed(
+            "the question needs more memory than its limit, or more temporary disk space than is free",
+            "raise the limit with --memory, or select fewer columns and rows",
+        )
+    if isinstance(error, duckdb.PermissionException):
+        return UsageError(
+            f"a question reads only the files that were named for it: {_sentence(text).partition(' - ')[0]}",
+            "name the file with --allow-file",
+        )
+    if isinstance(error, _MISTAKES):
+        return UsageError(_sentence(text), "; ".join(remarks))
+    return OperationFailed(f"the question failed: {_sentence(text)}", "; ".join(remarks))
+
+
+def _sentence(text: str) -> str:
+    """On one line, without the error's class, the list of all overloads, and the excerpt of the rewritten question."""
+    text = re.split(r"\n\s*(?:LINE \d+:|Candidate functions:|Candidate bindings:)", text)[0]
+    text = re.sub(r"^[A-Z][A-Za-z ]* Error: ", "", text)
+    return "; ".join(filter(None, map(str.strip, text.splitlines())))[:_LONGEST_MESSAGE]

@@ -1,0 +1,123 @@
+"""The fields of a topic's values, from schemas and from JSON, and the columns that a question needs of them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import Any, Final, NamedTuple
+
+from logctl.errors import UsageError
+from logctl.sql.continuous.plan import SqlColumn
+from logctl.sql.questions.shapes import FieldShape, NumberText, is_plain_name
+
+MOST_FIELDS: Final = 1000
+RECORD_COLUMNS: Final = {
+    "_partition": "INTEGER",
+    "_offset": "BIGINT",
+    "_timestamp": "TIMESTAMP",
+    "_key": "VARCHAR",
+    "_value": "VARCHAR",
+    "_headers": "MAP(VARCHAR, VARCHAR)",
+    "_header_list": "STRUCT(name VARCHAR, value VARCHAR)[]",
+}
+_IN_STAR: Final = ("_partition", "_offset", "_timestamp", "_key")
+_EXAMPLES: Final = {"BIGINT": NumberText("0"), "DOUBLE": NumberText("0.0"), "BOOLEAN": True, "VARCHAR": ""}
+"""A schema's type that inference knows too is only the start: JSON Schema does not bound the digits of a number."""
+
+
+class FieldColumn(NamedTuple):
+    """`field`: the name in the records. `is_from_schema`: the type is a schema's, and not inferred."""
+
+    name: str
+    type: str
+    field: str
+    is_from_schema: bool = False
+
+
+class TopicFields:
+    """`names` and `needs_all`: as in QuestionSyntax."""
+
+    def __init__(self, topic: str, names: Collection[str], needs_all: bool) -> None:
+        self.topic = topic
+        self.shapes: dict[str, FieldShape] = {}
+        self.needs_all = needs_all
+        self.has_too_many = False
+        """There are more than MOST_FIELDS fields; further ones are noted only if the question names them."""
+        self._names = frozenset(names)
+        self._lower_names = frozenset(name.lower() for name in names)
+        self._schema_types: dict[str, str | None] = {}
+        self._has_plain_json = False
+
+    def observe(self, document: dict[str, Any], place: tuple[int, int]) -> None:
+        for field, value in document.items():
+            if (shape := self.shapes.get(field) or self._new_shape(field)) is not None:
+                shape.observe(value, place)
+
+    def observe_schema(self, columns: Iterable[SqlColumn], place: tuple[int, int]) -> None:
+        """The type of a field on which schemas differ is inferred."""
+        for column in columns:
+            if (shape := self.shapes.get(column.name) or self._new_shape(column.name)) is not None:
+                shape.observe(_EXAMPLES.get(column.type), place)
+                is_same = self._schema_types.get(column.name, column.type) == column.type
+                self._schema_types[column.name] = column.type if is_same and column.type not in _EXAMPLES else None
+
+    def observe_plain_json(self) -> None:
+        """JSON text may not fit the types of the schemas: it has none, was masked, or was not validated."""
+        self._has_plain_json = True
+
+    def _new_shape(self, field: str) -> FieldShape | None:
+        if len(self.shapes) >= MOST_FIELDS and field.lower() not in self._lower_names:
+            self.has_too_many = True
+            return None
+        return self.shapes.setdefault(field, FieldShape())
+
+    def all_columns(self) -> list[FieldColumn]:
+        """SQL ignores case in names. Of fields that differ only by case, the one that the question spells out, or else
+        the first one, keeps its name; the others get a number."""
+        taken, names = set(RECORD_COLUMNS), {}
+        for field in sorted(self.shapes, key=lambda field: field not in self._names):
+            if is_plain_name(field) and field.lower() not in taken:
+                names[field] = field
+                taken.add(field.lower())
+        columns = []
+        for field, shape in self.shapes.items():
+            name, number = names.get(field, ""), 0
+            while field not in names and (not name or name.lower() in taken):
+                number += 1
+                name = "{}_{}".format(field.replace("\0", ""), number)
+            taken.add(name.lower())
+            schema_type = None if self._has_plain_json else self._schema_types.get(field)
+            columns.append(FieldColumn(name, schema_type or shape.sql_type, field, schema_type is not None))
+        return columns
+
+    def needed_columns(self) -> list[FieldColumn]:
+        """Raises UsageError."""
+        if self.needs_all and self.has_too_many:
+            raise UsageError(
+                f"the values of topic {self.topic} have more than {MOST_FIELDS:,} different fields",
+                "name the columns instead of *, or select _value",
+            )
+        return [column for column in self.all_columns() if self.needs_all or column.name.lower() in self._lower_names]
+
+    def record_columns(self) -> list[str]:
+        """Those of RECORD_COLUMNS that the question needs. `*` has `_value` only if there are no fields."""
+        in_star = (*_IN_STAR, *(() if self.shapes else ("_value",))) if self.needs_all else ()
+        return [name for name in RECORD_COLUMNS if name in self._lower_names or name in in_star]
+
+    def unseen_names(self) -> list[str]:
+        """Names in the question that are no column so far: aliases, other tables' columns, or fields yet to come."""
+        known = {*RECORD_COLUMNS, *(column.name.lower() for column in self.all_columns())}
+        return sorted({name.lower(): name for name in sorted(self._names) if name.lower() not in known}.values())
+
+    def remarks(self) -> list[str]:
+        """About the needed columns whose name or type may surprise."""
+        columns = self.all_columns()
+        needed = [column for column in columns if self.needs_all or column.name.lower() in self._lower_names]
+        needed_names = {name.lower() for column in needed for name in (column.field, column.name)} | self._lower_names
+        remarks = [
+            f"field {column.field!r} is the column {column.name}, because SQL cannot tell its name from another"
+            for column in columns
+            if column.name != column.field and column.field.lower() in needed_names
+        ]
+        for column in needed:
+            remarks += [] if column.is_from_schema else self.shapes[column.field].remarks(column.name)
+        return [f"topic {self.topic}: {remark}" for remark in remarks]

@@ -1,0 +1,337 @@
+"""Turns chunks of a topic's records into typed rows, and verifies the inferred types in the same pass.
+
+Theory of operation. Types come from a sample. One DuckDB query for each chunk parses the JSON once, converts the fields
+that the question needs, and marks each row: it fits, it is unreadable, or it is suspect. Only suspect rows are parsed
+in Python, which widens the types if it must. The caller compares `layout` before and after: rows that were converted
+under another layout are void, and the question starts again.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple
+
+import duckdb
+import numpy as np
+from numpy.typing import NDArray
+
+from logctl.sql.arrow import ChunkTable, first_column, query_arrays
+from logctl.sql.database import quote_name, quote_text
+from logctl.sql.questions import field_sql
+from logctl.sql.questions.shapes import is_plain_name, parse_object, with_long_numbers_quoted
+from logctl.sql.questions.topic_fields import RECORD_COLUMNS, FieldColumn, TopicFields
+from logctl.sql.schemas import SqlSchemas
+from logctl.wire.record_chunk import BinaryColumn, RecordChunk
+from logctl.wire.records import read_header_section
+
+_FITS, _UNREADABLE, _SUSPECT = 0, 1, 2
+_FIRST_SUSPECTS: Final = 50
+_SCHEMA_ID_END: Final = 5
+_NOT_AN_OBJECT: Final = "the value is not a JSON object"
+_BLANKS: Final = b" \t\r\n"
+
+
+class RowLayout(NamedTuple):
+    """The columns of the converted rows."""
+
+    fields: tuple[FieldColumn, ...]
+    record_columns: tuple[str, ...]
+
+    @property
+    def names(self) -> list[str]:
+        return [*(column.name for column in self.fields), *self.record_columns]
+
+
+class RecordCount:
+    """A number of records, and the first of them."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self.first = (0, 0, "")
+        """Partition, offset, reason."""
+
+    def add(self, count: int, partition: int, offset: int, reason: str) -> None:
+        if count and (not self.count or (partition, offset) < self.first[:2]):
+            self.first = partition, offset, reason
+        self.count += count
+
+
+class ConvertedChunk(NamedTuple):
+    """`arrays`: Arrow arrays. `unreadable`: the reason by row. `has_repeated_headers`: `_headers` lacks a value."""
+
+    arrays: list[Any]
+    unreadable: dict[int, str]
+    has_repeated_headers: bool = False
+
+
+class TopicRows:
+    """`schemas` is called when a payload begins like one with a schema id; it gives None without a registry.
+    `checks_all`: parse each value, also if the question needs no field."""
+
+    def __init__(
+        self,
+        database: duckdb.DuckDBPyConnection,
+        fields: TopicFields,
+        schemas: Callable[[], SqlSchemas | None],
+        *,
+        checks_all: bool = False,
+    ) -> None:
+        self.fields = fields
+        self._database = database
+        self._schemas = schemas
+        self._checks_all = checks_all
+        self._schema_ids: set[int] = set()
+        self._has_key_schema: bool | None = None
+
+    @property
+    def layout(self) -> RowLayout:
+        return RowLayout(tuple(self.fields.needed_columns()), tuple(self.fields.record_columns()))
+
+    @property
+    def reads_fields(self) -> bool:
+        fields = self.fields
+        return self._checks_all or fields.needs_all or bool(fields.needed_columns() or fields.unseen_names())
+
+    def arrow_schema(self) -> Any:
+        empty, numbers = BinaryColumn.from_list([]), np.zeros(0, np.int64)
+        chunk = RecordChunk(numbers.astype(np.int32), numbers, numbers, empty, empty)
+        extra = {"document": empty, "header_pairs": empty, "shown_key": empty, "is_long": np.zeros(0, np.int8)}
+        return self._run(self._select(), chunk, extra)[0]
+
+    def sample(self, chunk: RecordChunk) -> None:
+        documents, _ = self._documents(chunk)
+        places = zip(chunk.partitions.tolist(), chunk.offsets.tolist(), strict=True)
+        for document, place in zip(documents.to_list(), places, strict=True):
+            if document and (parsed := parse_object(document)) is not None:
+                self.fields.observe(parsed, place)
+
+    def convert(
+        self, chunk: RecordChunk, key_ids: BinaryColumn | None = None, *, checks_names: bool = False
+    ) -> ConvertedChunk:
+        """`key_ids` tell keys apart where these are masked. `checks_names`: look for new fields in every record."""
+        layout = self.layout
+        documents, unreadable = chunk.values, dict[int, str]()
+        if self.reads_fields or "_value" in layout.record_columns:
+            documents, unreadable = self._documents(chunk)
+            chunk = chunk._replace(values=_or_stored(documents, chunk.values, unreadable))
+        extra: dict[str, Any] = {"document": documents, "is_long": np.zeros(chunk.rows, np.int8)}
+        if "_key" in layout.record_columns:
+            extra["shown_key"] = self._keys(chunk.keys)
+        if key_ids is not None:
+            chunk = chunk._replace(keys=key_ids)
+        has_repeated = False
+        if chunk.headers is not None:
+            extra["header_pairs"], has_repeated = _header_pairs(chunk.headers)
+        if not self.reads_fields:
+            return ConvertedChunk(self._run(self._select(), chunk, extra)[1], unreadable, has_repeated)
+        may_be_object = np.isin(_first_bytes(documents), list(b"{" + _BLANKS))
+        extra["document"] = documents._replace(is_present=documents.is_present & may_be_object)
+        extra["is_long"] = field_sql.rows_with_long_numbers(documents).view(np.int8)
+        arrays, is_unreadable = self._verified(chunk, extra, checks_names)
+        if self.fields.shapes:
+            is_unreadable |= documents.is_present & ~may_be_object
+        unreadable |= dict.fromkeys(np.flatnonzero(is_unreadable).tolist(), _NOT_AN_OBJECT)
+        return ConvertedChunk(arrays, unreadable, has_repeated)
+
+    def _verified(
+        self, chunk: RecordChunk, extra: dict[str, Any], checks_names: bool
+    ) -> tuple[list[Any], NDArray[np.bool_]]:
+        """The rows under types that hold all of them, and which rows are unreadable."""
+        documents: BinaryColumn = extra["document"]
+        replaced: dict[int, bytes | None] = {}
+        is_seen, most = np.zeros(chunk.rows, np.bool_), _FIRST_SUSPECTS
+        select, used_select = self._select(checks_names), ""
+        while select != used_select:
+            arrays, used_select = self._run(select, chunk, extra)[1], select
+            marks = first_column(arrays)
+            suspects = np.flatnonzero((marks == _SUSPECT) & ~is_seen)
+            while len(suspects) and select == used_select:
+                for row in suspects[:most].tolist():
+                    self._inspect(chunk, documents, row, replaced)
+                is_seen[suspects[:most]] = True
+                suspects, most = suspects[most:], most * 4
+                select = self._select(checks_names)
+        is_unreadable = marks == _UNREADABLE
+        if replaced:
+            rows = [replaced.get(row, document) for row, document in enumerate(documents.to_list())]
+            extra = extra | {"document": BinaryColumn.from_list(rows)}
+            arrays = self._run(self._select(is_verified=True), chunk, extra)[1]
+            is_unreadable[[row for row, document in replaced.items() if document is None]] = True
+        return arrays, is_unreadable
+
+    def _inspect(
+        self, chunk: RecordChunk, documents: BinaryColumn, row: int, replaced: dict[int, bytes | None]
+    ) -> None:
+        document = documents.data[documents.bounds[row] : documents.bounds[row + 1]].tobytes()
+        parsed = parse_object(document)
+        if parsed is None:
+            replaced[row] = None
+            return
+        self.fields.observe(parsed, (int(chunk.partitions[row]), int(chunk.offsets[row])))
+        if (quoted := with_long_numbers_quoted(document)) != document:
+            replaced[row] = quoted
+
+    def _run(self, select: str, chunk: RecordChunk, extra: dict[str, Any]) -> tuple[Any, list[Any]]:
+        self._database.register("chunk", ChunkTable([chunk], extra))
+        return query_arrays(self._database, select)
+
+    # -- schemas -------------------------------------------------------------------------------------------------------
+
+    def _documents(self, chunk: RecordChunk) -> tuple[BinaryColumn, dict[int, str]]:
+        """The values, with JSON text in place of payloads that have a schema, and the reasons where that failed."""
+        values = chunk.values
+        first_bytes = _first_bytes(values)
+        if (first_bytes == ord("{")).any():
+            self.fields.observe_plain_json()
+        rows = np.flatnonzero((first_bytes == 0) & (np.diff(values.bounds) >= _SCHEMA_ID_END))
+        if not len(rows) or (schemas := self._schemas()) is None:
+            return values, {}
+        documents, errors = schemas.to_json(values)
+        rows = rows[documents.is_present[rows]]
+        if (np.diff(values.bounds)[rows] - _SCHEMA_ID_END == np.diff(documents.bounds)[rows]).all() and len(rows):
+            self.fields.observe_plain_json()  # JSON Schema: the text follows the id
+        ids = values.data[values.bounds[rows, None] + np.arange(1, _SCHEMA_ID_END)].view(">i4").ravel()
+        for index in np.flatnonzero(~np.isin(ids, list(self._schema_ids))).tolist():
+            if (schema_id := int(ids[index])) not in self._schema_ids:
+                place = int(chunk.partitions[rows[index]]), int(chunk.offsets[rows[index]])
+                self.fields.observe_schema(schemas.columns_of_id(schema_id), place)
+                self._schema_ids.add(schema_id)
+        return documents, dict(errors)
+
+    def _keys(self, keys: BinaryColumn) -> BinaryColumn:
+        """A number as a key begins with a zero byte too, so keys are decoded only if their subject exists."""
+        if not (_first_bytes(keys) == 0).any() or (schemas := self._schemas()) is None:
+            return keys
+        if self._has_key_schema is None:
+            self._has_key_schema = schemas.columns_of_subject(f"{self.fields.topic}-key") is not None
+        if not self._has_key_schema:
+            return keys
+        documents, errors = schemas.to_json(keys)
+        return _or_stored(documents, keys, errors)
+
+    # -- the query of a chunk ------------------------------------------------------------------------------------------
+
+    def _select(self, checks_names: bool = False, *, is_verified: bool = False) -> str:
+        """`is_verified`: without checks, for documents whose long numbers are quoted."""
+        layout, shapes = self.layout, self.fields.shapes
+        as_text = {column.field for column in layout.fields if column.type == "VARCHAR"}
+        as_text -= {field for field in as_text if shapes[field].form != "VARCHAR"}
+        unseen = [name for name in self.fields.unseen_names() if name not in shapes]
+        parsed, texts = _field_texts([*(column.field for column in layout.fields), *unseen], as_text)
+        values, checks = [], [f"{texts[name]} IS NULL" for name in unseen]
+        for column in layout.fields:
+            text, shape = texts[column.field], shapes[column.field]
+            if column.field in as_text:
+                values.append(text)
+            elif column.is_from_schema or is_verified:
+                values.append(field_sql.transformed(text, column.type))
+            else:
+                values.append(field_sql.converted(text, shape))
+                checks.append(field_sql.fits(text, shape, "json_text"))
+        mark = str(_FITS)
+        if self.reads_fields and not is_verified:
+            is_complete = field_sql.all_of(f"{texts[column.field]} IS NOT NULL" for column in layout.fields)
+            mark = self._mark(field_sql.all_of(checks), "false" if checks_names else is_complete)
+        values += [_RECORD_VALUES[name] for name in layout.record_columns]
+        named = "".join(f"{value} AS c{number}, " for number, value in enumerate(values))
+        return (
+            f"SELECT CAST({mark} AS TINYINT) AS mark, {named}_partition, _offset, _timestamp_ms, _key, "
+            f"_value IS NULL AS is_tombstone FROM (SELECT *, {parsed} AS parsed FROM "
+            "(SELECT *, try(decode(document)) AS json_text FROM chunk))"
+        )
+
+    def _mark(self, fits: str, is_complete: str) -> str:
+        """Listing the names of a document parses it again. Unless all columns are needed, that is done only where a
+        needed field is missing: it may be spelt in another case there."""
+        names = field_sql.has_only_names("json_text", self.fields.shapes)
+        if self.fields.has_too_many and is_complete != "false":
+            names = "true"
+        return (
+            f"CASE WHEN document IS NULL THEN {_FITS} WHEN parsed IS NULL THEN {_UNREADABLE} "
+            f"WHEN NOT starts_with(json_text, '{{') AND NOT regexp_matches(json_text, '^\\s*[{{]') THEN {_UNREADABLE} "
+            f"WHEN NOT ({fits}) THEN {_SUSPECT} "
+            f"WHEN CASE WHEN is_long = 1 THEN NOT {field_sql.has_only_doubles('json_text')} END THEN {_SUSPECT} "
+            f"WHEN {'false' if self.fields.needs_all else is_complete} THEN {_FITS} "
+            f"WHEN {names} THEN {_FITS} ELSE {_SUSPECT} END"
+        )
+
+
+def rows_view(layout: RowLayout, stream: str, *, is_latest: bool) -> str:
+    """The SELECT that names the columns of a stream of converted rows.
+
+    `is_latest`: the highest offset of a key decides in a partition. If a key is in several partitions, as after
+    partitions were added, the latest timestamp decides between these."""
+    columns = ", ".join(f"c{number} AS {quote_name(name)}" for number, name in enumerate(layout.names))
+    rows = quote_name(stream)
+    if is_latest:
+        rows = (
+            f"(FROM (FROM {rows} WHERE _key IS NOT NULL "
+            "QUALIFY rank() OVER (PARTITION BY _key, _partition ORDER BY _offset DESC) = 1) "
+            "QUALIFY rank() OVER (PARTITION BY _key ORDER BY _timestamp_ms DESC, _partition DESC) = 1) "
+            "WHERE NOT is_tombstone"
+        )
+    return f"SELECT {columns or '_offset'} FROM {rows}"
+
+
+def _as_text(blob: str) -> str:
+    """UTF-8 as it is; other bytes with \\xNN escapes."""
+    text = f"decode({blob}, 'replace')"
+    return f"CASE WHEN encode({text}) = {blob} THEN {text} ELSE CAST({blob} AS VARCHAR) END"
+
+
+_RECORD_VALUES: Final = {
+    "_partition": "_partition",
+    "_offset": "_offset",
+    "_timestamp": "CASE WHEN _timestamp_ms BETWEEN 0 AND 9e15 THEN epoch_ms(_timestamp_ms) END",
+    "_key": _as_text("shown_key"),
+    "_value": _as_text("_value"),
+    "_headers": field_sql.transformed("decode(header_pairs) -> 0", RECORD_COLUMNS["_headers"]),
+    "_header_list": field_sql.transformed("decode(header_pairs) -> 1", RECORD_COLUMNS["_header_list"]),
+}
+
+
+def _field_texts(fields: list[str], as_text: set[str]) -> tuple[str, dict[str, str]]:
+    """The expression that parses a document, and the JSON text of each field; of those in `as_text`, the string.
+    `json_transform` refuses names that are empty or differ only by case, so each of these takes a parse of its own."""
+    types: dict[str, str] = {}
+    texts, taken = {}, set()
+    for field in fields:
+        if is_plain_name(field) and field.lower() not in taken:
+            taken.add(field.lower())
+            types[field] = "VARCHAR" if field in as_text else "JSON"
+            texts[field] = f"CAST(struct_extract_at(parsed, {len(types)}) AS VARCHAR)"
+            continue
+        pointer = quote_text(json.dumps("/" + field.replace("~", "~0").replace("/", "~1"))) + " ->> '$'"
+        text = f"try(json_extract{'_string' if field in as_text else ''}(json_text, {pointer}))"
+        texts[field] = text if field in as_text else f"nullif(CAST({text} AS VARCHAR), 'null')"
+    return f"try({field_sql.transformed('json_text', types or {'_': 'BOOLEAN'})})", texts
+
+
+def _first_bytes(column: BinaryColumn) -> NDArray[np.int16]:
+    """-1 for a row that is null or empty."""
+    first = np.full(len(column.is_present), -1, np.int16)
+    has_bytes = np.diff(column.bounds) > 0
+    first[has_bytes] = column.data[column.bounds[:-1][has_bytes]]
+    return first
+
+
+def _or_stored(documents: BinaryColumn, stored: BinaryColumn, errors: dict[int, str]) -> BinaryColumn:
+    if not errors:
+        return documents
+    pairs = zip(documents.to_list(), stored.to_list(), strict=True)
+    return BinaryColumn.from_list([payload if document is None else document for document, payload in pairs])
+
+
+def _header_pairs(sections: BinaryColumn) -> tuple[BinaryColumn, bool]:
+    """For each record a JSON array of its headers as an object and as a list, and whether any repeats a name."""
+    stored = sections.to_list()
+    texts, has_repeated = {}, False
+    for section in set(stored):
+        pairs = [
+            (name, None if value is None else value.decode("utf-8", "backslashreplace"))
+            for name, value in read_header_section(section or b"\0")
+        ]
+        has_repeated |= len(dict(pairs)) < len(pairs)
+        texts[section] = json.dumps([dict(pairs), [{"name": name, "value": value} for name, value in pairs]]).encode()
+    return BinaryColumn.from_list([texts[section] for section in stored]), has_repeated
