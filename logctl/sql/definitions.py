@@ -52,6 +52,11 @@ class QueryDefinition(NamedTuple):
     def input_topics(self) -> tuple[str, ...]:
         return tuple(dict.fromkeys(relation.topic for relation in self.inputs))
 
+    @property
+    def is_insert(self) -> bool:
+        """INSERT INTO ... SELECT. Any other query was created together with its sink."""
+        return self.statement.lstrip()[:6].upper() == "INSERT"
+
     def start_offset(self, topic: str, partition: int) -> int:
         offsets = self.start_offsets.get(topic, ())
         return offsets[partition] if partition < len(offsets) else 0
@@ -110,7 +115,7 @@ def plan_of(query: QueryDefinition) -> QueryPlan:
     from logctl.sql.ksql.planning import plan_query
 
     relations = {relation.name: relation for relation in query.inputs}
-    if query.statement.lstrip()[:6].upper() == "INSERT":
+    if query.is_insert:
         relations[query.sink.name] = query.sink
     return plan_query(parse_statement(query.statement), relations)._replace(sink=query.sink)
 

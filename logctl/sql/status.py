@@ -10,6 +10,8 @@ import json
 from typing import Final, Literal, NamedTuple, get_args
 
 STATUS_TOPIC: Final = "_logctl_sql_status"
+ELECTION_GROUP: Final = "logctl-sql"
+"""The only member of this group is the instance that runs the queries."""
 HEARTBEAT_INTERVAL_MS: Final = 5_000
 STALE_AFTER_MS: Final = 30_000
 _VERSION: Final = 1

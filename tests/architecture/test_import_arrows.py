@@ -94,9 +94,9 @@ FOLDERS = {
         "balance": "",
         "catalogue": (
             "access causes changes configs connectors contexts groups listings moves nodes records remote schemas "
-            "state streams topics transactions"
+            "sql state streams topics transactions"
         ),
-        "causes": "changes configs connectors contexts groups listings nodes records schemas topics transactions",
+        "causes": "changes configs connectors contexts groups listings nodes records schemas sql topics transactions",
         "changes": "contexts listings",
         "configs": "changes contexts listings",
         "connectors": "changes contexts groups listings",
@@ -109,6 +109,7 @@ FOLDERS = {
         "records": "contexts listings schemas",
         "remote": "access changes contexts listings moves nodes topics",
         "schemas": "changes contexts listings",
+        "sql": "changes contexts groups listings records schemas topics",
         "state": "access changes configs connectors contexts schemas topics",
         "streams": "changes contexts groups listings topics",
         "topics": "changes configs contexts listings",

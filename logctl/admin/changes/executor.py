@@ -232,6 +232,8 @@ MODULES: Final = {
     "schema-import": "logctl.admin.schemas.import_run",
     "subject": "logctl.admin.schemas.delete",
     "registry": "logctl.admin.schemas.settings",
+    "definition": "logctl.admin.sql.definition_actions",
+    "rows": "logctl.admin.sql.insert_values",
     "vote": "logctl.admin.remote.votes",
     "certificate": "logctl.admin.remote.renewal",
 }

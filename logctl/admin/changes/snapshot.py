@@ -100,6 +100,10 @@ OBSERVERS: Final = {
     "connector-plugin": "logctl.admin.connectors.observers:observe_plugins",
     "connector-offsets": "logctl.admin.connectors.offsets:observe_offsets",
     "connector-logger": "logctl.admin.connectors.loggers:observe_loggers",
+    "stream": "logctl.admin.sql.definition_plans:observe_streams",
+    "table": "logctl.admin.sql.definition_plans:observe_tables",
+    "query": "logctl.admin.sql.definition_plans:observe_queries",
+    "flink-job": "logctl.admin.sql.definition_plans:observe_jobs",
 }
 """Kind of resource -> module:function that looks at resources of it."""
 
@@ -127,6 +131,10 @@ SHOWN_BY: Final = {
     "subject": "schema list",
     "subject-settings": "schema settings",
     "registry-settings": "schema settings",
+    "stream": "sql 'SHOW STREAMS'",
+    "table": "sql 'SHOW TABLES'",
+    "query": "query list",
+    "flink-job": "query list",
 }
 """Kind of resource -> the command that shows it; settings for every other kind."""
 

@@ -5,7 +5,8 @@ A statement is checked when it is planned, and again under the writer's fence: o
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import chain
 from typing import Any, NamedTuple
 
 from logctl.admin.wording import listed
@@ -26,6 +27,8 @@ from logctl.sql.definitions import (
     relation_record,
     retirement_record,
 )
+
+DefinitionRecord = tuple[bytes, bytes | None]
 
 
 class DefinitionEdit(NamedTuple):
@@ -59,41 +62,43 @@ def label(relation: SqlRelation) -> str:
     return f"{relation.kind.lower()} {relation.name}"
 
 
-def apply_edit(definitions: SqlDefinitions, edit: DefinitionEdit) -> list[tuple[bytes, bytes | None]]:
+def apply_edit(definitions: SqlDefinitions, edit: DefinitionEdit) -> list[DefinitionRecord]:
     """Change `definitions`, and return the records of the change. Parts that are in place already give no record.
     Raises OperationFailed or StalePlan for an edit that breaks a rule; `definitions` is of no use then."""
-    records: list[tuple[bytes, bytes | None]] = []
+    if edit.new_queries and all(query.id in definitions.queries for query in edit.new_queries):
+        return []  # the transaction has been committed before
+    records = []
+    for record in chain(_removals(definitions, edit), _additions(definitions, edit)):
+        definitions.apply(*record)  # the next record is checked against this one
+        records.append(record)
+    return records
 
-    def write(key: bytes, value: bytes | None) -> None:
-        definitions.apply(key, value)
-        records.append((key, value))
 
-    if all(query.id in definitions.queries for query in edit.new_queries) and edit.new_queries:
-        return []  # the transaction was committed before
+def _removals(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[DefinitionRecord]:
     for query_id in edit.terminated_queries:
         if query_id in definitions.queries or QUERY_PREFIX + query_id in definitions.unreadable:
-            write((QUERY_PREFIX + query_id).encode(), None)
-            write(*retirement_record(query_id))
+            yield (QUERY_PREFIX + query_id).encode(), None
+            yield retirement_record(query_id)
         elif edit.new_queries:
             raise _stale(f"query {query_id} has been terminated")
     for relation in edit.dropped_relations:
         if relation.name in definitions.relations:
             _check_drop(definitions, relation)
-            write((RELATION_PREFIX + relation.name).encode(), None)
-    added = set()
+            yield (RELATION_PREFIX + relation.name).encode(), None
+
+
+def _additions(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[DefinitionRecord]:
+    sinks = {query.sink.name for query in edit.new_queries}
     for relation in edit.new_relations:
         refuse_unreadable(definitions, RELATION_PREFIX + relation.name)
-        if relation.name not in definitions.relations:
-            added.add(relation.name)
-            write(*relation_record(relation))
-        elif definitions.relations[relation.name] != relation:
-            raise _stale(f"{label(definitions.relations[relation.name])} has been created")
+        existing = definitions.relations.get(relation.name)
+        if existing is None:
+            yield relation_record(relation)
+        elif existing != relation or relation.name in sinks:
+            raise _stale(f"{label(existing)} has been created")
     for query in edit.new_queries:
-        if query.sink in edit.new_relations and query.sink.name not in added:
-            raise _stale(f"{label(query.sink)} has been created")
         _check_query(definitions, query)
-        write(*query_record(query))
-    return records
+        yield query_record(query)
 
 
 def _stale(event: str) -> StalePlan:
@@ -196,4 +201,4 @@ def find_queries(definitions: SqlDefinitions, word: str) -> list[QueryDefinition
             return found
     near = near_names(word.upper(), [*definitions.queries, *(q.sink.name for q in definitions.queries.values())])
     hint = f"did you mean {' or '.join(dict.fromkeys(near))}?" if near else "see `logctl query list`"
-    raise OperationFailed(f"there is no query with the id {word}, and no query writes to a stream or table {word}", hint)
+    raise OperationFailed(f"no query has the id {word} or writes to a stream or table of that name", hint)

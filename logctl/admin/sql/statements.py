@@ -7,11 +7,13 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from logctl.admin.sql.answer import SqlAnswer, SqlOptions
+from logctl.admin.sql.definition_rules import find_relation, refuse_unreadable
 from logctl.admin.sql.definition_store import read_definitions
 from logctl.errors import AccessDenied, UsageError
 from logctl.sql.continuous.plan import SqlRelation
-from logctl.sql.definitions import SqlDefinitions
-from logctl.sql.ksql.script import is_question, lexemes
+from logctl.sql.definitions import RELATION_PREFIX, SqlDefinitions
+from logctl.sql.ksql import statements as ksql
+from logctl.sql.ksql.script import is_question, split_statements
 from logctl.sql.packages import require_sql_packages
 
 if TYPE_CHECKING:
@@ -21,26 +23,66 @@ if TYPE_CHECKING:
 
 def prepare(session: Session, text: str, options: SqlOptions) -> SqlAnswer | Operation | Unresolved:
     """The answer to one statement that only reads, or the operation of one that writes; the caller passes an operation
-    to the runner. SET gives an answer without columns, and takes effect through `options_after`."""
+    to the runner. SET is refused: a front end that runs several statements puts its value into `options`."""
     require_sql_packages()
-    if not is_question(text):
-        raise UsageError("This version runs only SELECT statements.")
+    if is_question(text):
+        return _ask(session, text, options)
+    from logctl.sql.ksql.parsing import parse_statement
+
+    statement = parse_statement(text)
+    if options.parquet_file is not None:
+        raise UsageError("only the rows of a SELECT without EMIT can be written to Parquet", "leave out --parquet")
+    if isinstance(statement, ksql.PushQuery):
+        return _push(session, statement, options)
+    if isinstance(statement, ksql.ShowStatement | ksql.DescribeStatement):
+        from logctl.admin.sql.show import describe, show
+
+        is_show = isinstance(statement, ksql.ShowStatement)
+        return show(session, statement) if is_show else describe(session, statement, options)
+    return _operation(split_statements(text)[0].text, statement, options)
+
+
+def _ask(session: Session, text: str, options: SqlOptions) -> SqlAnswer:
+    if options.engine == "flink":
+        from logctl.admin.sql import flink_jobs
+
+        return flink_jobs.ask(session, text, options, declared_relations(session))
     from logctl.admin.sql.question import ask
 
     return ask(session, text, options, declared_relations(session))
 
 
-def options_after(text: str, options: SqlOptions) -> SqlOptions:
-    """The options for the statements that follow this one in a script or at the prompt. Raises UsageError."""
-    first = next(lexemes(text), None)
-    if first is None or first.text.upper() not in ("SET", "UNSET"):
-        return options
-    from logctl.sql.ksql.parsing import parse_statement
-    from logctl.sql.ksql.statements import SetOffsetReset
+def _push(session: Session, statement: ksql.PushQuery, options: SqlOptions) -> SqlAnswer:
+    from logctl.sql.ksql.planning import plan_query
 
-    statement = parse_statement(text)
-    is_setting = isinstance(statement, SetOffsetReset)
-    return options._replace(from_beginning=statement.from_beginning) if is_setting else options
+    definitions = read_definitions(session.cluster, session.deadline)
+    plan = plan_query(statement, {name: find_relation(definitions, name) for name in statement.select.input_names})
+    if options.engine == "flink":
+        from logctl.admin.sql import flink_jobs
+
+        return flink_jobs.push_query(session, plan, options, statement.limit)
+    from logctl.admin.sql.push import push_query
+
+    return push_query(session, plan, options, statement.limit)
+
+
+def _operation(text: str, statement: ksql.SqlStatement, options: SqlOptions) -> Unresolved:
+    from logctl.admin.sql.control import DropRelation, PauseQueries, QuerySelection, TerminateQueries
+    from logctl.admin.sql.create import CreateDefinitions, CreateStatement, Creation
+    from logctl.admin.sql.insert_values import InsertRows
+
+    if isinstance(statement, Creation):
+        return CreateDefinitions((CreateStatement(text, statement, options),))
+    if isinstance(statement, ksql.InsertValues):
+        return InsertRows(text, statement)
+    if isinstance(statement, ksql.DropStatement):
+        return DropRelation(statement)
+    if isinstance(statement, ksql.QueryControl):
+        chosen = QuerySelection(is_all=True) if statement.query_id is None else QuerySelection((statement.query_id,))
+        if statement.action == "TERMINATE":
+            return TerminateQueries(chosen)
+        return PauseQueries(chosen, is_paused=statement.action == "PAUSE")
+    raise UsageError("SET applies to the statements after it, and there is none here", "use SET in `logctl sql`")
 
 
 def declared_relations(session: Session) -> Callable[[str], SqlRelation | None]:
@@ -54,4 +96,11 @@ def declared_relations(session: Session) -> Callable[[str], SqlRelation | None]:
         except AccessDenied:
             return SqlDefinitions()
 
-    return lambda name: definitions().relations.get(name) or definitions().relations.get(name.upper())
+    def declared(name: str) -> SqlRelation | None:
+        for spelling in (name, name.upper()):
+            refuse_unreadable(definitions(), RELATION_PREFIX + spelling)
+            if spelling in definitions().relations:
+                return definitions().relations[spelling]
+        return None
+
+    return declared

@@ -1,0 +1,58 @@
+"""The statements of `query apply`, as one operation."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from logctl.admin.sql.answer import SqlOptions
+from logctl.errors import UsageError
+from logctl.files.text import read_text, source_name
+from logctl.sql.ksql.script import split_statements
+from logctl.sql.packages import require_sql_packages
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Operation
+    from logctl.admin.contexts.session import Session
+
+
+class ApplyStatements(NamedTuple):
+    text: str | None
+    file: str | None
+    engine: str
+
+    def check(self) -> None:
+        if (self.text is None) == (self.file is None):
+            raise UsageError("give either a statement or --file", "see `logctl query apply --help`")
+
+    def resolve(self, session: Session) -> Operation:
+        require_sql_packages()
+        from logctl.admin.sql.control import DropRelation
+        from logctl.admin.sql.create import CreateDefinitions, CreateStatement, Creation
+        from logctl.sql.ksql.parsing import parse_statement
+        from logctl.sql.ksql.statements import DropStatement, SetOffsetReset
+
+        texts = split_statements(self.text or "" if self.file is None else read_text(self.file, "--file"))
+        options, creations = SqlOptions(engine=self.engine), []
+        for text, line in texts:
+            place = self._place(line, len(texts))
+            try:
+                statement = parse_statement(text)
+            except UsageError as error:
+                raise UsageError(": ".join(filter(None, (place, error.message))), error.hint) from None
+            if isinstance(statement, DropStatement) and len(texts) == 1:
+                return DropRelation(statement).resolve(session)
+            if isinstance(statement, SetOffsetReset):
+                options = options._replace(from_beginning=statement.from_beginning)
+            elif isinstance(statement, Creation):
+                creations.append(CreateStatement(text, statement, options, place))
+            else:
+                refusal = "`query apply` takes CREATE, INSERT INTO ... SELECT and SET, or a single DROP"
+                raise UsageError(": ".join(filter(None, (place, refusal))), "run other statements with `logctl sql`")
+        if not creations:
+            raise UsageError("there is no statement to apply", "give a CREATE statement or INSERT INTO ... SELECT")
+        return CreateDefinitions(tuple(creations)).resolve(session)
+
+    def _place(self, line: int, count: int) -> str:
+        if self.file is not None:
+            return f"{source_name(self.file)}: the statement in line {line}"
+        return f"the statement in line {line}" if count > 1 else ""

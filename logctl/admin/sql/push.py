@@ -1,0 +1,178 @@
+"""SELECT ... EMIT CHANGES or EMIT FINAL, in this process: with the user's login and masks, and state in memory.
+
+Streams are read from their end, unless the options say otherwise. A table whose rows matter for the result (it is
+joined, filtered or grouped) is read from its beginning, and its earlier records give no output.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Final
+
+import duckdb
+
+from logctl.admin.listings.cells import counted
+from logctl.admin.sql.answer import SqlAnswer, SqlOptions, SqlRow
+from logctl.admin.sql.masking import chunk_masker
+from logctl.admin.sql.new_queries import existing_topic, start_offsets
+from logctl.admin.sql.registry_schemas import registry_schemas
+from logctl.client.chunk_reader import ChunkReader
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, ranges
+from logctl.client.routing import METADATA_MAX_AGE_S
+from logctl.errors import OperationFailed
+from logctl.sql.continuous.pipeline import QueryPipeline, StepResult
+from logctl.sql.continuous.plan import QueryPlan
+from logctl.sql.database import open_database
+from logctl.wire.record_chunk import RecordChunk
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+IDLE_AFTER_S: Final = 3.0
+_POLL_S: Final = 0.2
+_FETCH_BYTES: Final = 2 << 20
+_FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
+
+
+def push_query(session: Session, plan: QueryPlan, options: SqlOptions, limit: int | None = None) -> SqlAnswer:
+    """The start offsets are fixed when this returns."""
+    with ExitStack() as resources:
+        folder = resources.enter_context(TemporaryDirectory(prefix="logctl-sql-"))
+        database = resources.enter_context(open_database(Path(folder), memory_bytes=options.memory_bytes))
+        run = _PushRun(session, plan, options, QueryPipeline(database, plan, registry_schemas(session)))
+        resources.callback(run.close)
+        close = resources.pop_all().close
+    return SqlAnswer(plan.sink.columns, run.batches(limit), run.notices, on_close=close, is_endless=True)
+
+
+class _PushRun:
+    def __init__(self, session: Session, plan: QueryPlan, options: SqlOptions, pipeline: QueryPipeline) -> None:
+        self.notices = [] if options.from_beginning is not None else [_FROM_THE_END]
+        self._session = session
+        self._plan = plan
+        self._options = options
+        self._pipeline = pipeline
+        self._masked = chunk_masker(session, options)
+        self._left_out: Counter[str] = Counter()
+        self._announced: Counter[str] = Counter()
+        right = plan.join.right if plan.join else None
+        self._table = right.topic if right and right.kind == "TABLE" and right.topic != plan.source.topic else None
+        starts, self._history = self._start_offsets()
+        self._reader = self._new_reader({partition: (start, None) for partition, start in starts.items()})
+        self._moved = {partition: (start, time.monotonic()) for partition, start in starts.items()}
+        """The position of each partition, and since when it has been there."""
+        self._metadata_age = Deadline(METADATA_MAX_AGE_S)
+
+    def _start_offsets(self) -> tuple[dict[TopicPartition, int], dict[TopicPartition, tuple[int, int]]]:
+        """Where the output begins, and the earlier records that the state needs."""
+        session, plan, from_end = self._session, self._plan, not self._options.from_beginning
+        topics = {relation.topic: existing_topic(session, relation.topic) for relation in plan.inputs}
+        offsets = start_offsets(session, plan.inputs, topics, from_end=from_end)
+        starts = {(topic, number): start for topic, each in offsets.items() for number, start in enumerate(each)}
+        if not (from_end and plan.source.kind == "TABLE"):
+            return starts, {}
+        held = ranges(session.cluster, starts, True, session.deadline)
+        needs_rows = plan.where is not None or bool(plan.group_by or plan.aggregates)
+        return {partition: span.end for partition, span in held.items()}, dict(held) if needs_rows else {}
+
+    def _new_reader(self, spans: Mapping[TopicPartition, tuple[int, int | None]]) -> ChunkReader:
+        return ChunkReader(self._session.cluster, spans, timeout_s=self._session.timeout_s, fetch_bytes=_FETCH_BYTES)
+
+    def batches(self, limit: int | None) -> Iterator[list[SqlRow]]:
+        steps = self._steps()
+        try:
+            while limit != 0 and not (self._options.cancelled and self._options.cancelled.is_set()):
+                rows = next(steps)[:limit]
+                limit = None if limit is None else limit - len(rows)
+                yield rows
+        except duckdb.OutOfMemoryException:
+            raise OperationFailed("the query's state does not fit into its memory", "raise --memory") from None
+        except duckdb.Error as error:
+            raise OperationFailed(f"the query has failed: {str(error).partition(chr(10))[0]}") from None
+        finally:
+            self.notices += [
+                f"{counted(count, noun)} left out in all"
+                for noun, count in self._left_out.items()
+                if count > self._announced[noun]
+            ]
+
+    def _steps(self) -> Iterator[list[SqlRow]]:
+        """Endless. No step takes long, so the caller can stop between any two."""
+        history = self._new_reader(self._history)
+        while not history.is_finished:
+            self._step(history.poll(_POLL_S))
+            yield []
+        history.close()
+        while True:
+            if self._metadata_age.expired:
+                self._add_new_partitions()
+            polled = self._reader.poll(_POLL_S)
+            if self._table is not None and any(topic != self._table for topic, _ in polled):
+                self._step([entry for entry in polled if entry[0] == self._table])
+                yield from self._read_table_to_its_end()
+                polled = [entry for entry in polled if entry[0] != self._table]
+            yield self._step(polled, self._idle_partitions())
+
+    def _read_table_to_its_end(self) -> Iterator[list[SqlRow]]:
+        reader = self._reader
+        partitions = [partition for partition in reader.positions if partition[0] == self._table]
+        held = ranges(self._session.cluster, partitions, True, Deadline(self._session.timeout_s))
+        reader.pause(self._plan.source.topic)
+        while any(reader.positions[partition] < span.end for partition, span in held.items()):
+            yield self._step(reader.poll(_POLL_S))
+        reader.resume(self._plan.source.topic)
+
+    def _add_new_partitions(self) -> None:
+        session = self._session.renewed()
+        for relation in self._plan.inputs:
+            partitions = existing_topic(session, relation.topic).partitions
+            self._reader.add({(relation.topic, partition.number): (0, None) for partition in partitions})
+        self._metadata_age = Deadline(METADATA_MAX_AGE_S)
+
+    def _idle_partitions(self) -> list[TopicPartition]:
+        """The partitions that have been at their end for a while. Only windows and joins depend on them."""
+        if self._plan.window is None and self._plan.join is None:
+            return []
+        now_s, positions = time.monotonic(), self._reader.positions
+        for partition, position in positions.items():
+            if partition not in self._moved or self._moved[partition][0] != position:
+                self._moved[partition] = position, now_s
+        quiet = [partition for partition, (_, since_s) in self._moved.items() if now_s - since_s >= IDLE_AFTER_S]
+        if not quiet:
+            return []
+        # The caller may have been away for that long, so only the leaders know whether a partition is at its end.
+        held = ranges(self._session.cluster, quiet, False, Deadline(self._session.timeout_s))
+        return [partition for partition in quiet if positions[partition] >= held[partition].end]
+
+    def _step(self, polled: Sequence[tuple[str, RecordChunk]], idle: Sequence[TopicPartition] = ()) -> list[SqlRow]:
+        if not polled and not idle:
+            return []
+        chunks = {topic: [self._masked(chunk) if self._masked else chunk] for topic, chunk in polled}
+        self._account(self._pipeline.step(chunks, list(self._reader.positions), idle))
+        return self._pipeline.rows()
+
+    def _account(self, result: StepResult) -> None:
+        """The first records of each kind are reported at once, and the totals at the end."""
+        first = result.first_unreadable
+        where = f"partition {first.partition} of {first.topic}, offset {first.offset}: {first.reason}" if first else ""
+        reasons = {
+            "unreadable record": (result.unreadable, f"the first is in {where}"),
+            "row": (result.failed_rows, "an expression has failed, as by an overflow, a cast or a division by zero"),
+            "late record": (result.late, "the grace period had ended"),
+        }
+        for noun, (count, reason) in reasons.items():
+            if count and self._options.strict and noun != "late record":
+                raise OperationFailed(f"{counted(count, noun)} would be left out: {reason}", "leave out --strict")
+            if count and not self._left_out[noun]:
+                self.notices.append(f"{counted(count, noun)} left out: {reason}")
+                self._announced[noun] = count
+            self._left_out[noun] += count
+
+    def close(self) -> None:
+        self._reader.close()

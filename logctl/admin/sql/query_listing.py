@@ -1,0 +1,129 @@
+"""The listings of continuous queries."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Annotated, Any, Final, TypedDict
+
+from logctl.admin.listings.columns import DETAIL, USEFUL, count, frequency, moment, plain
+from logctl.admin.listings.listing import Listing, Nested, OfCluster
+from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import count_text, rate_count_text, time_text
+
+
+class ListedQuery(TypedDict):
+    name: Annotated[str, "the id of the query"]
+    sink: Annotated[str, "the stream or table that the query writes to"]
+    engine: Annotated[str, "logctl or flink"]
+    state: Annotated[
+        str, "starting, rebuilding, running, waiting, pausing, paused, failed, unassigned (nothing runs it) or unknown"
+    ]
+    lag: Annotated[int | None, "the offsets of its inputs that it has not read; null for Flink"]
+    records_per_s: float | None
+    late: Annotated[int | None, "records that came after their window's grace period"]
+    unreadable: Annotated[int | None, "records that did not fit the declared format and columns"]
+    failed_rows: Annotated[int | None, "rows for which an expression failed"]
+    problem: Annotated[str | None, "why the query does not run"]
+
+
+class ListedQueryPosition(TypedDict):
+    topic: str
+    partition: int
+    offset: Annotated[int, "the next offset to read"]
+    end: int
+    lag: int
+
+
+class DescribedQuery(ListedQuery):
+    statement: str
+    inputs: list[str]
+    sink_topic: str
+    group: Annotated[str, "the consumer group that holds the positions"]
+    instance: Annotated[str | None, "the instance of the SQL service, or the Flink job"]
+    created_ms: int
+    reported_ms: Annotated[int | None, "when the service last reported the figures"]
+    read: int | None
+    written: int | None
+    first_unreadable: str | None
+    state_rows: int | None
+    watermark_ms: int | None
+    advice: Annotated[str | None, "what to do about the problem"]
+    positions: list[ListedQueryPosition]
+
+
+def listed_query(item: Mapping[str, Any]) -> dict[str, Any]:
+    return {field: item[field] for field in ListedQuery.__annotations__}
+
+
+def _headline(item: Mapping[str, Any]) -> str:
+    runner = f" on {item['instance']}" if item["instance"] else ""
+    lines = [f"{item['name']}: {item['state']}{runner}, engine {item['engine']}"]
+    lines += [f"    {line.expandtabs(4)}" for line in item["statement"].splitlines()]
+    lines.append(f"  reads {' and '.join(item['inputs'])}, writes {item['sink']} (topic {item['sink_topic']})")
+    if item["read"] is not None:
+        figures = (("read", "read"), ("written", "written"), ("late", "late"), ("unreadable", "unreadable"))
+        counts = ", ".join(f"{count_text(item[field])} {word}" for field, word in figures)
+        rate = "" if item["records_per_s"] is None else f"; now {rate_count_text(item['records_per_s'])}"
+        lines.append(f"  records: {counts}{rate}")
+        lines.append(f"  rows: {count_text(item['state_rows'])} in the state, {count_text(item['failed_rows'])} failed")
+    details = {
+        "watermark": time_text(item["watermark_ms"]),
+        "first unreadable record": item["first_unreadable"],
+        "problem": item["problem"],
+        "advice": item["advice"],
+    }
+    lines += [f"  {title}: {text}" for title, text in details.items() if text]
+    return "".join(f"{neutral(line)}\n" for line in lines)
+
+
+QUERIES: Final = Listing(
+    "queries",
+    ListedQuery,
+    (
+        plain("ID", "name"),
+        plain("SINK", "sink", spare=USEFUL),
+        plain("STATE", "state"),
+        count("LAG", "lag"),
+        frequency("RATE", "records_per_s"),
+        count("LATE", "late"),
+        count("UNREADABLE", "unreadable"),
+        count("FAILED-ROWS", "failed_rows", spare=DETAIL),
+        plain("ENGINE", "engine", spare=DETAIL),
+        plain("PROBLEM", "problem", prose=True),
+    ),
+    also=OfCluster,
+)
+DESCRIBED_QUERIES: Final = Listing(
+    "queries",
+    DescribedQuery,
+    (
+        plain("TOPIC", "topic"),
+        plain("PARTITION", "partition", number=True),
+        plain("OFFSET", "offset", number=True),
+        plain("END", "end", number=True),
+        count("LAG", "lag"),
+    ),
+    Nested(
+        "positions",
+        "QUERY",
+        _headline,
+        (
+            *(column for column in QUERIES.columns if column.title not in ("ID", "LAG")),
+            count("TOTAL-LAG", "lag"),
+            count("READ", "read"),
+            count("WRITTEN", "written"),
+            count("STATE-ROWS", "state_rows"),
+            plain("FIRST-UNREADABLE", "first_unreadable"),
+            moment("WATERMARK", "watermark_ms"),
+            moment("CREATED", "created_ms"),
+            moment("REPORTED", "reported_ms"),
+            plain("INPUTS", "inputs"),
+            plain("SINK-TOPIC", "sink_topic"),
+            plain("GROUP", "group"),
+            plain("INSTANCE", "instance"),
+            plain("ADVICE", "advice"),
+            plain("STATEMENT", "statement"),
+        ),
+    ),
+    OfCluster,
+)
