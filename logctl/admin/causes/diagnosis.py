@@ -12,6 +12,7 @@ from logctl.admin.causes.evidence import Evidence, Unexplained, finding_text, se
 from logctl.admin.causes.groups import group_causes
 from logctl.admin.causes.model import LEVELS, Cause, Kind
 from logctl.admin.causes.producer_quota import quota_causes
+from logctl.admin.causes.queries import query_causes
 from logctl.admin.causes.services import service_causes
 from logctl.admin.causes.transactions import transaction_causes
 
@@ -21,6 +22,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
     is an effect of a cause, or a cause of the kind 'other'. Pure."""
     unexplained, down = Unexplained(evidence.findings), down_brokers(evidence.view)
     causes = [
+        *query_causes(unexplained),
         *service_causes(unexplained),
         *findings.permission_causes(unexplained),
         *broker_causes(evidence, down, unexplained),

@@ -23,12 +23,13 @@ Kind = Literal[
     "service-down",
     "service-problem",
     "connector-failed",
+    "query-stopped",
     "service-unchecked",
     "uneven-brokers",
     "not-permitted",
 ]
 """In the order in which causes of equal severity are listed."""
-SERVICE_KINDS: Final = ("service-down", "service-problem", "connector-failed", "service-unchecked")
+SERVICE_KINDS: Final = ("service-down", "service-problem", "connector-failed", "query-stopped", "service-unchecked")
 Level = Literal["critical", "warning", "info"]
 LEVELS: Final[tuple[Level, ...]] = ("critical", "warning", "info")
 

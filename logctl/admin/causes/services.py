@@ -1,8 +1,8 @@
-"""Health checks of the cluster's schema registry and Connect cluster, and their causes.
+"""Health checks of the cluster's schema registry, Connect cluster and SQL service, and their causes.
 
 These checks are not among `nodes.checks.CHECKS`, so no gate of a change or playbook depends on a service. A service is
 checked only if its address is known, or if it ran on this machine for the cluster and has died, has failed to
-start or reports a problem.
+start or reports a problem. Continuous queries are checked if the cluster lists the topic of their definitions.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.causes.evidence import Unexplained
 from logctl.admin.causes.model import Cause, Level, cause, change_remedy, read_remedy
+from logctl.admin.causes.queries import SQL_CHECK, query_findings
 from logctl.admin.contexts.service_kinds import CONNECT, REGISTRY, LocalServiceDown, ServiceKind
 from logctl.admin.contexts.services import find_service, service_of
 from logctl.admin.listings.cells import counted
@@ -22,12 +23,15 @@ from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, Cancelled, LogctlError, UsageError
+from logctl.sql.definitions import DEFINITIONS_TOPIC
 
 if TYPE_CHECKING:
     from logctl.admin.connectors.status import Connector
     from logctl.local.services import LocalService
 
-SERVICE_CHECKS: Final = {"registry": REGISTRY, "connect": CONNECT}
+_SQL: Final = ServiceKind(SQL_CHECK, "SQL service", prefix="", example_url="")
+"""The service has no address: it reports through a topic."""
+SERVICE_CHECKS: Final = {"registry": REGISTRY, "connect": CONNECT, SQL_CHECK: _SQL}
 _PATIENCE_S: Final = 5.0
 _LEAST_S: Final = 2.0
 """A service gets this long even if the brokers have used up the time."""
@@ -61,7 +65,10 @@ class HealthWithServices:
         findings, ran = list(report.findings), []
         for name in (name for name in self._named or SERVICE_CHECKS if name in SERVICE_CHECKS):
             share = deadline.at_most(_PATIENCE_S) if deadline.left_s >= _LEAST_S else Deadline(_LEAST_S)
-            found = _findings(cluster, SERVICE_CHECKS[name], share)
+            if name == SQL_CHECK:
+                found = _sql_findings(cluster, report, share, is_named=bool(self._named))
+            else:
+                found = _findings(cluster, SERVICE_CHECKS[name], share)
             if found is not None:
                 findings += found
                 ran.append(name)
@@ -78,6 +85,16 @@ def _findings(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> list[H
         found = _check(cluster, kind, deadline)
     except LocalServiceDown as error:
         return local or [HealthFinding(kind.name, Severity.WARNING, kind.title, error.message, error.hint)]
+    return (local or None) if found is None else local + found
+
+
+def _sql_findings(
+    cluster: Cluster, report: HealthReport, deadline: Deadline, *, is_named: bool
+) -> list[HealthFinding] | None:
+    """None: the cluster has no definitions that the user may read. Finding that out costs no request."""
+    has_definitions = is_named or DEFINITIONS_TOPIC in report.view.topics
+    local = _local_findings(cluster, _SQL)
+    found = query_findings(cluster, deadline, is_named=is_named) if has_definitions else None
     return (local or None) if found is None else local + found
 
 
@@ -161,8 +178,13 @@ def service_causes(unexplained: Unexplained) -> Iterator[Cause]:
         yield _many_connectors(failed)
     else:
         yield from map(_connector_cause, failed)
-    for finding in unexplained.take(lambda finding: finding.check in SERVICE_CHECKS):
+    for finding in unexplained.take(_is_of_service):
         yield _service_cause(finding, SERVICE_CHECKS[finding.check])
+
+
+def _is_of_service(finding: HealthFinding) -> bool:
+    """The counts of a query's late and unreadable records are information, and have no cause."""
+    return finding.check in SERVICE_CHECKS and (finding.serious or finding.obstacle is not None)
 
 
 def _connector_cause(finding: HealthFinding) -> Cause:

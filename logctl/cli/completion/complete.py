@@ -239,6 +239,13 @@ def _connectors(session: Any) -> list[str]:
     return connector_names(ConnectApi(session.cluster, session.deadline))
 
 
+def _queries(session: Any) -> list[str]:
+    from logctl.admin.sql.definition_store import read_definitions
+
+    queries = read_definitions(session.cluster, session.deadline).queries.values()
+    return sorted({name for query in queries for name in (query.id, query.sink.name)})
+
+
 def _plugins(session: Any) -> list[str]:
     from logctl.admin.connectors.plugins import list_plugins
     from logctl.admin.connectors.rest import ConnectApi
@@ -257,6 +264,7 @@ def _loggers(session: Any) -> list[str]:
 _KINDS: Final = {
     "SUBJECT": _subjects,
     "CONNECTOR": _connectors,
+    "QUERY": _queries,
     "CONNECTOR-PLUGIN": _plugins,
     "CONNECT-LOGGER": _loggers,
     "TOPIC": _topics,

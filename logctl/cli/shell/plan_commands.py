@@ -84,6 +84,11 @@ ACTIONS: Final = {
     "connector set-offsets": "connector.set_offsets",
     "connector reset-offsets": "connector.reset_offsets",
     "connector log-level": "connector.log_level",
+    "query apply": "definition.edit definition.submit_job definition.stop_job",
+    "query terminate": "definition.edit definition.stop_job",
+    "query restart": "definition.edit definition.submit_job definition.stop_job",
+    "query pause": "definition.pause",
+    "query resume": "definition.resume",
     "state apply": (
         "topic.create topic.add_partitions topic.delete config.change acl.grant acl.revoke quota.change user.set "
         "user.delete replicas.move"

@@ -1,0 +1,126 @@
+"""List, define, pause and terminate continuous SQL queries."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Literal
+
+from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
+from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.registry import change
+from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.admin.sql.query_listing import DESCRIBED_QUERIES, QUERIES, ListedQuery, listed_query
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Unresolved
+    from logctl.admin.contexts.session import Session
+
+_Queries = Annotated[
+    tuple[str, ...], Argument("Ids of queries, or names of the streams or tables that they write to.", "QUERY")
+]
+_Patterns = Annotated[
+    tuple[str, ...],
+    Argument("Ids of queries, names of their streams or tables, or shell patterns. Default: all.", "QUERY"),
+]
+_All = Annotated[bool, Argument("Select all queries.", option="--all")]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(QUERIES, example="\n'totals*'", watch=Repeat(), fact=RowsFact("queries", ListedQuery, reserved=False))
+def list_(session: Session, queries: _Patterns = ()) -> View:
+    """List continuous queries with their state, lag and rate, and their late and unreadable records.
+
+    A query is unassigned while no SQL service or Flink job runs it.
+    """
+    from logctl.admin.sql.query_reads import read_queries
+
+    items, errors = read_queries(session, queries)
+    return QUERIES.view([listed_query(item) for item in items], errors)
+
+
+@read(DESCRIBED_QUERIES, example="totals", watch=Repeat())
+def describe(session: Session, queries: _Patterns = ()) -> View:
+    """Show continuous queries with their statement, their counters and their position in each partition."""
+    from logctl.admin.sql.query_reads import read_queries
+
+    return DESCRIBED_QUERIES.view(*read_queries(session, queries))
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
+
+
+@change(
+    risk=Risk.DESTRUCTIVE,
+    example={"statement": "CREATE STREAM orders (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')"},
+)
+def apply(
+    statement: Annotated[str | None, Argument("One statement, or several with semicolons.", "STATEMENT")] = None,
+    *,
+    file: Annotated[str | None, Argument("Read the statements from this file; '-' reads stdin.", "FILE")] = None,
+    engine: Annotated[Literal["logctl", "flink"], Argument("The engine of new queries.", "SQL-ENGINE")] = "logctl",
+) -> Unresolved:
+    """Create streams, tables and continuous queries. A definition that exists already is left unchanged.
+
+    Accepts CREATE, INSERT INTO ... SELECT and SET, and writes all definitions or none. A DROP must be the only
+    statement. A new query starts at the earliest offsets, unless SET 'auto.offset.reset' = 'latest' comes before it.
+    """
+    from logctl.admin.sql.apply import ApplyStatements
+
+    return ApplyStatements(statement, file, engine)
+
+
+@change(risk=Risk.DISRUPTIVE, example={"queries": ["totals"]})
+def pause(queries: _Queries = (), *, every: _All = False) -> Unresolved:
+    """Pause continuous queries. A paused query keeps its state and its positions."""
+    from logctl.admin.sql.control import PauseQueries, QuerySelection
+
+    return PauseQueries(QuerySelection(queries, every), is_paused=True)
+
+
+@change(example={"queries": ["totals"]})
+def resume(queries: _Queries = (), *, every: _All = False) -> Unresolved:
+    """Resume paused queries from their positions."""
+    from logctl.admin.sql.control import PauseQueries, QuerySelection
+
+    return PauseQueries(QuerySelection(queries, every), is_paused=False)
+
+
+@change(risk=Risk.DESTRUCTIVE, example={"queries": ["totals"]})
+def terminate(
+    queries: _Queries = (),
+    *,
+    every: _All = False,
+    if_exists: Annotated[bool, Argument("Accept a query that does not exist.")] = False,
+    keep_job: Annotated[bool, Argument("Do not stop Flink jobs; use this if the gateway is gone.")] = False,
+) -> Unresolved:
+    """End continuous queries and delete their state. Their streams, tables and topics remain."""
+    from logctl.admin.sql.control import QuerySelection, TerminateQueries
+
+    return TerminateQueries(QuerySelection(queries, every), if_exists, keep_job)
+
+
+@change(risk=Risk.DESTRUCTIVE, example={"query": "totals", "start": "earliest"})
+def restart(
+    query: Annotated[str, Argument("The id of the query, or the name of its stream or table.", "QUERY")],
+    *,
+    start: Annotated[
+        Literal["earliest", "committed", "latest"],
+        Argument(
+            "Where to start in streams: earliest, committed (behind the last result) or latest.",
+            "START",
+            option="--from",
+            missing="no start was named",
+            missing_hint="add --from earliest, --from committed or --from latest",
+        ),
+    ],
+) -> Unresolved:
+    """Start a failed or paused query again, with empty state and a new id.
+
+    Use this when a query has stopped because its state cannot be rebuilt. The results so far stay in the query's
+    topic. Tables are always read from their beginning.
+    """
+    from logctl.admin.sql.control import RestartQuery
+
+    return RestartQuery(query, start)

@@ -1,0 +1,118 @@
+"""The health check `sql`: continuous queries that do not run or that leave out records, and their causes."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.causes.evidence import Unexplained
+from logctl.admin.causes.model import Cause, cause, read_remedy
+from logctl.admin.listings.cells import counted
+from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.wording import NEEDS_RIGHT
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.errors import AccessDenied, Cancelled, LogctlError
+from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition
+from logctl.sql.status import STALE_AFTER_MS
+
+if TYPE_CHECKING:
+    from logctl.admin.sql.query_reads import QueryCondition
+
+SQL_CHECK: Final = "sql"
+_QUERY: Final = "query "
+_SERVICE: Final = "SQL service"
+_DEFINITIONS: Final = "SQL definitions"
+_QUERIES_SHOWN: Final = 10
+
+
+def query_findings(cluster: Cluster, deadline: Deadline, *, is_named: bool) -> list[HealthFinding] | None:
+    """None: the user may not read the definitions, and has not asked for this check by name."""
+    from logctl.admin.sql.definition_rules import unreadable_hint
+    from logctl.admin.sql.definition_store import read_definitions
+    from logctl.admin.sql.query_reads import query_conditions
+
+    try:
+        definitions = read_definitions(cluster, deadline)
+        queries = sorted(definitions.queries.values(), key=lambda query: query.id)
+        conditions = query_conditions(cluster, queries, deadline)
+    except AccessDenied as error:
+        sentence, right = f"the check is not permitted: {error.message}", f"Read on topic {DEFINITIONS_TOPIC}"
+        finding = HealthFinding(SQL_CHECK, Severity.INFO, _DEFINITIONS, sentence, NEEDS_RIGHT + right, 0, error, right)
+        return [finding] if is_named else None
+    except Cancelled:
+        raise
+    except LogctlError as error:
+        return [_warning(_DEFINITIONS, f"the check could not run: {error.message}", error.hint)]
+    now_ms = int(time.time() * 1000)
+    return [
+        *(
+            _warning(_DEFINITIONS, f"the record {key} cannot be read: {reason}", unreadable_hint(key))
+            for key, reason in definitions.unreadable.items()
+        ),
+        *findings_of_queries([(query, conditions[query.id]) for query in queries], now_ms),
+    ]
+
+
+def _warning(subject: str, sentence: str, hint: str | None) -> HealthFinding:
+    return HealthFinding(SQL_CHECK, Severity.WARNING, subject, sentence, hint or "")
+
+
+def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]], now_ms: int) -> list[HealthFinding]:
+    """Pure. A service gets some time to take a new query."""
+    findings, unassigned = [], []
+    for query, condition in queries:
+        subject, is_unassigned = _QUERY + query.id, condition.state == "unassigned"
+        if is_unassigned and condition.status is None and now_ms - query.created_ms < STALE_AFTER_MS:
+            continue
+        if is_unassigned and query.engine == "logctl":
+            unassigned.append((query, condition))
+        elif is_unassigned or condition.state in ("failed", "waiting"):
+            findings.append(_warning(subject, condition.problem or f"the query is {condition.state}", condition.advice))
+        elif condition.state == "unknown" and query.engine == "flink":
+            sentence = f"the state of the query is unknown: {condition.problem}"
+            findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, condition.advice or ""))
+        if status := condition.status:
+            counts = {"late record": status.late, "unreadable record": status.unreadable}
+            counts["failed row"] = status.failed_rows
+            if left_out := [counted(number, noun) for noun, number in counts.items() if number]:
+                sentence, hint = f"the query has left out {', '.join(left_out)}", f"`logctl query describe {query.id}`"
+                findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, f"see {hint}"))
+    if unassigned:
+        which = f"query {unassigned[0][0].id}" if len(unassigned) == 1 else f"{len(unassigned):,} queries"
+        findings.append(_warning(_SERVICE, f"no SQL service runs {which}", unassigned[0][1].advice))
+    return findings
+
+
+def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
+    """Pure."""
+    listing = read_remedy("list the queries", ["query", "list"])
+    stopped = unexplained.take(lambda f: f.check == SQL_CHECK and f.serious and f.subject.startswith(_QUERY))
+    if len(stopped) > _QUERIES_SHOWN:
+        first, *effects = (f"{finding.subject}: {finding.sentence}" for finding in stopped)
+        title = f"{len(stopped):,} continuous queries have stopped"
+        yield cause("query-stopped", "warning", _SERVICE, title, first, effects=effects, remedies=[listing])
+        stopped = []
+    for finding in stopped:
+        query_id = finding.subject.removeprefix(_QUERY)
+        remedies = [read_remedy("describe the query", ["query", "describe", query_id])]
+        title, detail = f"Query {query_id} has stopped", finding.sentence
+        yield cause("query-stopped", "warning", finding.subject, title, detail, hint=finding.hint, remedies=remedies)
+    for subject, title in ((_SERVICE, "No SQL service runs"), (_DEFINITIONS, "SQL definitions cannot be read")):
+        yield from _joined_cause(unexplained, subject, title)
+
+
+def _joined_cause(unexplained: Unexplained, subject: str, title: str) -> Iterator[Cause]:
+    found = unexplained.take(lambda f: f.check == SQL_CHECK and f.serious and f.subject == subject)
+    if found:
+        yield cause(
+            "service-down" if subject == _SERVICE else "service-problem",
+            "warning",
+            subject,
+            title,
+            found[0].sentence,
+            hint=found[0].hint,
+            effects=[finding.sentence for finding in found[1:]],
+            remedies=[read_remedy("list the queries", ["query", "list"])],
+        )
