@@ -226,6 +226,13 @@ def test_rowtime_comes_from_the_timestamp_column_except_for_tombstones(database,
     assert unreadable == UnreadableRecords(2, 0, 2, "the column T has no time between the years 1970 and 9999")
 
 
+def test_a_masked_part_is_null_where_its_column_cannot_hold_text(database):
+    decoder = RowDecoder(relation_of({"A": "INTEGER", "B": "VARCHAR"}, {"K": "INTEGER"}), None, "***")
+    chunk = chunk_of([b'{"a": "***", "b": "***"}', b"***"], [b"***", b"\0\0\0\1"])
+    assert decoder.decode(database, [chunk], "rows") == UnreadableRecords()
+    assert database.execute("SELECT K, A, B FROM rows").fetchall() == [(None, None, "***"), (1, None, None)]
+
+
 def test_a_record_without_a_timestamp_is_unreadable(database):
     rows, unreadable = decoded(database, relation_of({"A": "INTEGER"}), [b"{}"], time_ms=-1)
     assert (rows, unreadable.reason) == ([], "the record has no timestamp between the years 1970 and 9999")

@@ -52,7 +52,7 @@ class _MarkedRow(NamedTuple):
 class _PayloadReader:
     """The key columns or the value columns, and their payloads in the chunks of the current call."""
 
-    def __init__(self, part: str, columns: Sequence[SqlColumn], data_format: DataFormat) -> None:
+    def __init__(self, part: str, columns: Sequence[SqlColumn], data_format: DataFormat, mask: str | None) -> None:
         self.part = part
         self.columns = columns
         self.fault = _BAD_KEY if part == "key" else _BAD_VALUE
@@ -61,7 +61,8 @@ class _PayloadReader:
         self._errors: list[dict[int, str]] = []
         self._format = data_format
         self._struct = row_type(columns)
-        self._rewriter = DocumentRewriter(self._struct)
+        self._rewriter = DocumentRewriter(self._struct, mask)
+        self._mask = mask
         self._payload, self._text, self._fields = f"_{part}_payload", f"_{part}_text", f"_{part}_fields"
 
     def load(self, payloads: list[BinaryColumn], schemas: SqlSchemas | None) -> None:
@@ -70,9 +71,16 @@ class _PayloadReader:
             decoded = [to_objects(column, self.columns, self._format, schemas) for column in payloads]
             self.payloads = [documents for documents, _ in decoded]
             self._errors = [errors for _, errors in decoded]
+            for chunk, column in enumerate(payloads if self._mask else ()):
+                self._empty_masked(chunk, column)
             if not self._rewriter.spellings and payloads:
                 rows = np.flatnonzero(payloads[0].is_present)[:_SAMPLE_DOCUMENTS].tolist()
                 self._rewriter.learn((self._document(0, row) for row in rows), replace=True)
+
+    def _empty_masked(self, chunk: int, payloads: BinaryColumn) -> None:
+        mask = (self._mask or "").encode()
+        if rows := [row for row, payload in enumerate(payloads.to_list()) if payload == mask]:
+            self.payloads[chunk] = with_rows(self.payloads[chunk], dict.fromkeys(rows, b"{}"))
 
     def learn(self, marked: Sequence[_MarkedRow], records: int) -> bool:
         """True if the statement would now read more of the documents."""
@@ -129,6 +137,8 @@ class _PayloadReader:
         if not self.columns:
             return "0"
         faults = [f"{self.alias(self.columns[0])} IS NULL"]
+        if self._mask:
+            faults[0] += f" AND {self._payload} <> encode({quote_text(self._mask)})"
         if self.has_documents:
             reading = (self._text, self._fields, self._struct)
             texts = zip(json_reading.field_texts(self._fields, self._struct), self.columns, strict=True)
@@ -146,14 +156,15 @@ class _PayloadReader:
 
 class RowDecoder:
     """Keep one decoder for a relation: it remembers how the documents spell their fields. Raises UsageError if the
-    formats cannot hold the columns. `schemas` is used only by the formats of a schema registry."""
+    formats cannot hold the columns. `schemas` is used only by the formats of a schema registry. `mask`: the text that
+    masking rules have put into the records; it is NULL in a column that cannot hold text."""
 
-    def __init__(self, relation: SqlRelation, schemas: SqlSchemas | None) -> None:
+    def __init__(self, relation: SqlRelation, schemas: SqlSchemas | None, mask: str | None = None) -> None:
         check_formats(relation)
         self._relation = relation
         self._schemas = schemas
-        self._key = _PayloadReader("key", relation.key_columns, relation.key_format)
-        self._value = _PayloadReader("value", relation.value_columns, relation.value_format)
+        self._key = _PayloadReader("key", relation.key_columns, relation.key_format, mask)
+        self._value = _PayloadReader("value", relation.value_columns, relation.value_format, mask)
         self._time_sql = self._row_time()
 
     def decode(

@@ -37,10 +37,13 @@ _DECODER: Final = json.JSONDecoder(
 
 
 class DocumentRewriter:
-    """For documents that are objects with the fields of `struct`. Reasons never quote data, which may be masked."""
+    """For documents that are objects with the fields of `struct`. Reasons never quote data, which may be masked.
 
-    def __init__(self, struct: ColumnType) -> None:
+    `mask`: the text that stands for a masked value, which is NULL in a field that cannot hold text."""
+
+    def __init__(self, struct: ColumnType, mask: str | None = None) -> None:
         self._struct = struct
+        self._mask = mask
         self.spellings: dict[FieldPath, str] = {}
 
     def learn(self, documents: Iterable[bytes], *, replace: bool) -> bool:
@@ -68,7 +71,7 @@ class DocumentRewriter:
 
     def _plain(self, value: Any, column_type: ColumnType, path: FieldPath) -> str:
         kind = column_type.kind
-        if value is None:
+        if value is None or (value == self._mask and kind != "VARCHAR"):
             return "null"
         if kind == "STRUCT" and isinstance(value, _Members):
             return _object(
