@@ -92,9 +92,10 @@ def test_a_json_value_is_converted_exactly_or_its_record_is_counted(database, co
 )
 def test_the_first_unreadable_record_is_named_with_its_reason(database, value, reason):
     chunks = [chunk_of([b'{"a": 1}']), chunk_of([b'\xef\xbb\xbf {"a": 2}\r\n', value, b"?"], partition=3)]
-    unreadable = RowDecoder(relation_of({"A": "INTEGER"}), None).decode(database, chunks, "rows")
-    assert unreadable == UnreadableRecords(2, 3, 1, reason)
-    assert database.execute("SELECT ROWPARTITION, ROWOFFSET, A FROM rows").fetchall() == [(0, 0, 1), (3, 0, 2)]
+    decoder = RowDecoder(relation_of({"A": "INTEGER"}), None)
+    for _ in range(2):  # after an invalid document, the decoder runs another statement
+        assert decoder.decode(database, chunks, "rows") == UnreadableRecords(2, 3, 1, reason)
+        assert database.execute("SELECT ROWPARTITION, ROWOFFSET, A FROM rows").fetchall() == [(0, 0, 1), (3, 0, 2)]
 
 
 def test_no_chunks_give_no_rows(database):

@@ -59,6 +59,7 @@ class _PayloadReader:
         self.has_documents = bool(columns) and data_format != "KAFKA"
         self.payloads: list[BinaryColumn] = []
         self._errors: list[dict[int, str]] = []
+        self._expects_invalid = False
         self._format = data_format
         self._struct = row_type(columns)
         self._rewriter = DocumentRewriter(self._struct, mask)
@@ -66,11 +67,13 @@ class _PayloadReader:
         self._payload, self._text, self._fields = f"_{part}_payload", f"_{part}_text", f"_{part}_fields"
 
     def load(self, payloads: list[BinaryColumn], schemas: SqlSchemas | None) -> None:
+        had_errors = any(self._errors)
         self.payloads, self._errors = payloads, [{} for _ in payloads]
         if self.has_documents:
             decoded = [to_objects(column, self.columns, self._format, schemas) for column in payloads]
             self.payloads = [documents for documents, _ in decoded]
             self._errors = [errors for _, errors in decoded]
+            self._expects_invalid = had_errors or any(self._errors)
             for chunk, column in enumerate(payloads if self._mask else ()):
                 self._empty_masked(chunk, column)
             if not self._rewriter.spellings and payloads:
@@ -100,6 +103,7 @@ class _PayloadReader:
                 replaced.setdefault(chunk, {})[row] = document
         for chunk, documents in replaced.items():
             self.payloads[chunk] = with_rows(self.payloads[chunk], documents)
+        self._expects_invalid = any(self._errors)
         return any(any(documents.values()) for documents in replaced.values())
 
     def reason(self, chunk: int, row: int) -> str:
@@ -116,7 +120,12 @@ class _PayloadReader:
     # The statement selects these expressions in turn; each may name those before it.
 
     def text_sql(self) -> list[str]:
-        return [f"try(decode({self._payload})) AS {self._text}"] if self.has_documents else []
+        """After a failure, `try` repeats 2,048 rows one by one. So where documents were invalid, each is checked."""
+        text = f"try(decode({self._payload}))"
+        if self._expects_invalid:
+            text = f"decode({self._payload}, 'replace')"
+            text = f"CASE WHEN encode({text}) = {self._payload} AND json_valid({text}) THEN {text} END"
+        return [f"{text} AS {self._text}"] if self.has_documents else []
 
     def fields_sql(self) -> list[str]:
         if not self.has_documents:
@@ -143,7 +152,11 @@ class _PayloadReader:
             reading = (self._text, self._fields, self._struct)
             texts = zip(json_reading.field_texts(self._fields, self._struct), self.columns, strict=True)
             faults = [f"{self._fields} IS NULL OR NOT starts_with({self._text}, '{{')"]
-            faults += [f"{self.alias(column)} IS NULL AND {text} IS NOT NULL" for text, column in texts]
+            for (text, column), member in zip(texts, self._struct.members, strict=True):
+                if member.is_nested:
+                    faults.append(json_reading.is_misfit(text, member, self._rewriter.spellings, (column.name,)))
+                elif member.kind != "VARCHAR":
+                    faults.append(f"{self.alias(column)} IS NULL AND {text} IS NOT NULL")
             if not is_rewritten:
                 faults.append(json_reading.has_other_spelling(*reading, self._rewriter.spellings, ()))
                 faults.append(json_reading.has_long_number(*reading))

@@ -1,8 +1,8 @@
 """SQL that converts the fields of JSON documents to typed values. Pure.
 
 DuckDB's own conversions round numbers, match names by case, and give NULL for a value of another type. So fields are
-extracted as text, and only the plain form of each type is converted here. Any other form gives NULL for a field that is
-present, and `json_rewriting` then brings the document into the plain form or says why the record is unreadable.
+extracted as text, and only the plain form of each type is converted here. Any other form is a misfit:
+`json_rewriting` then brings the document into the plain form or says why the record is unreadable.
 """
 
 from __future__ import annotations
@@ -66,11 +66,50 @@ def has_long_number(document: str, fields: str, struct: ColumnType) -> str:
     return f"CASE WHEN {' OR '.join(signs) or 'false'} THEN regexp_matches({document}, {pattern}) ELSE false END"
 
 
-def typed_value(text: str, column_type: ColumnType, spellings: Spellings, path: FieldPath) -> str:
-    """NULL if the text is NULL or not in the plain form of the type."""
-    if column_type.is_nested:
-        return f"try({_strict(text, column_type, spellings, path, 0)})"
-    return _scalar(text, column_type)
+def typed_value(text: str, column_type: ColumnType, spellings: Spellings, path: FieldPath, depth: int = 0) -> str:
+    """The value of a text for which `is_misfit` is false. The expression never fails."""
+    if not column_type.is_nested:
+        return _scalar(text, column_type)
+    item, member = f"item{depth}", column_type.members[0]
+    parts, texts = _parts(text, column_type, spellings, path, item)
+    values = [typed_value(part, of, spellings, part_path, depth + 1) for part, of, part_path in texts]
+    if column_type.kind == "ARRAY":
+        return parts if member.kind == "VARCHAR" else f"list_transform({parts}, lambda {item}: {values[0]})"
+    if column_type.kind == "MAP":
+        entry = f"{{'key': struct_extract({item}, 'key'), 'value': {values[0]}}}"
+        return f"map_from_entries(list_transform({parts}, lambda {item}: {entry}))"
+    fields = ", ".join(f"{quote_name(name)} := {value}" for name, value in zip(column_type.names, values, strict=True))
+    return _where(f"{text} IS NOT NULL", f"list_transform({parts}, lambda {item}: struct_pack({fields}))[1]")
+
+
+def is_misfit(text: str, column_type: ColumnType, spellings: Spellings, path: FieldPath, depth: int = 0) -> str:
+    """Whether the text, or a part of it, is neither NULL nor in the plain form of its type."""
+    if not column_type.is_nested:
+        value = _scalar(text, column_type)
+        return "false" if value == text else f"{text} IS NOT NULL AND {value} IS NULL"
+    item = f"item{depth}"
+    parts, texts = _parts(text, column_type, spellings, path, item)
+    misfits = [is_misfit(part, of, spellings, part_path, depth + 1) for part, of, part_path in texts]
+    if column_type.kind == "STRUCT":
+        misfits += [f"NOT starts_with({text}, '{{')", has_other_spelling(text, item, column_type, spellings, path)]
+    found = f"list_contains(list_transform({parts}, lambda {item}: {' OR '.join(misfits)}), true)"
+    return f"CASE WHEN {text} IS NULL THEN false ELSE coalesce({found}, true) END"
+
+
+def _parts(
+    text: str, nested: ColumnType, spellings: Spellings, path: FieldPath, item: str
+) -> tuple[str, list[tuple[str, ColumnType, FieldPath]]]:
+    """A list of an array's items, a map's entries, or the one STRUCT of field texts; NULL for a text that is no array
+    or map. And for the list's element `item`, the text, type and path of each value in it."""
+    member = nested.members[0]
+    if nested.kind == "ARRAY":
+        return f"""json_transform({text}, '["{_text_type(member)}"]')""", [(item, member, path)]
+    if nested.kind == "MAP":
+        entries = f"""map_entries(json_transform({text}, '"MAP(VARCHAR, {_text_type(member)})"'))"""
+        return entries, [(f"struct_extract({item}, 'value')", member, path)]
+    fields = zip(field_texts(item, nested), nested.fields(), strict=True)
+    texts = [(field, of, (*path, name)) for field, (name, of) in fields]
+    return f"[{extracted_fields(text, nested, spellings, path)}]", texts
 
 
 def _text_type(column_type: ColumnType) -> str:
@@ -108,36 +147,6 @@ def _temporal(text: str, kind: str) -> str:
     in_range = _where(f"{number} BETWEEN {numbers.start} AND {numbers.stop - 1}", converted)
     from_text = _where(f"{_matches(text, pattern)} AND {text} NOT LIKE '0000%'", f"TRY_CAST({text} AS {kind})")
     return f"CASE WHEN {_matches(text, '-?[0-9]+')} THEN {in_range} ELSE {from_text} END"
-
-
-def _strict(text: str, column_type: ColumnType, spellings: Spellings, path: FieldPath, depth: int) -> str:
-    """As `typed_value`, but the expression fails: inside a nested value, NULL would hide the fault."""
-    if column_type.kind == "VARCHAR":
-        return text
-    item = f"item{depth}"
-    if not column_type.is_nested:
-        value = _scalar(text, column_type)
-    elif column_type.kind == "STRUCT":
-        members = zip(field_texts(item, column_type), column_type.fields(), strict=True)
-        fields = ", ".join(
-            f"{quote_name(name)} := {_strict(field, member, spellings, (*path, name), depth + 1)}"
-            for field, (name, member) in members
-        )
-        is_plain = f"NOT ({has_other_spelling(text, item, column_type, spellings, path)})"
-        packed = _where(is_plain, f"struct_pack({fields})")
-        value = f"list_transform([{extracted_fields(text, column_type, spellings, path)}], lambda {item}: {packed})[1]"
-        value = _where(f"starts_with({text}, '{{')", value)
-    elif column_type.kind == "ARRAY":
-        items = f"""json_transform({text}, '["{_text_type(column_type.members[0])}"]')"""
-        converted = _strict(item, column_type.members[0], spellings, path, depth + 1)
-        value = f"list_transform({items}, lambda {item}: {converted})"
-    else:
-        entries = f"""map_entries(json_transform({text}, '"MAP(VARCHAR, {_text_type(column_type.members[0])})"'))"""
-        converted = _strict(f"struct_extract({item}, 'value')", column_type.members[0], spellings, path, depth + 1)
-        entry = f"{{'key': struct_extract({item}, 'key'), 'value': {converted}}}"
-        value = f"map_from_entries(list_transform({entries}, lambda {item}: {entry}))"
-    failure = f"CASE WHEN CAST('misfit' || left({text}, 0) AS BOOLEAN) THEN NULL END"
-    return _where(f"{text} IS NOT NULL", f"coalesce({value}, {failure})")
 
 
 def _matches(text: str, pattern: str) -> str:
