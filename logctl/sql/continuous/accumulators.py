@@ -74,7 +74,7 @@ def _sum(value: str, value_type: str, retracts: bool) -> Accumulator:
         sum_type = f"DECIMAL(38,{decimal[2]})"
         if int(decimal[1]) > _MAX_SUMMED_DIGITS:
             value = f"replace({value}::VARCHAR, '.', '')"
-            sum_type, result = "BIGNUM", f"CAST({name}::VARCHAR || 'e-{decimal[2]}' AS {sum_type})"
+            sum_type, result = "BIGNUM", f"({name}::VARCHAR::DECIMAL(38,0) * '1e-{decimal[2]}'::{sum_type})"
     widened = f"CAST({value} AS {sum_type})"
     of_row = f"CASE WHEN _sign > 0 THEN {widened} ELSE -{widened} END" if retracts else widened
     return Accumulator([StateColumn(name, sum_type, of_row)], result)

@@ -126,9 +126,11 @@ class GroupAggregation:
         bounds = ""
         if self._plan.window is not None:
             bounds = f', _window_ms AS "WINDOWSTART", _window_ms + {self._plan.window.size_ms} AS "WINDOWEND"'
-        aggregated = evaluate(f"(SELECT *, false AS _has_failed FROM {groups})", self._results, carried)
+        aggregated = evaluate(groups, self._results, carried)
         rows = f"(SELECT * EXCLUDE (_passes){bounds} FROM ({aggregated}))"
-        results = evaluate(rows, self._output.expressions, carried, self._plan.having, keeps_rejected=True)
+        results = evaluate(
+            rows, self._output.expressions, carried, self._plan.having, keeps_rejected=True, failed_before="_has_failed"
+        )
         not_empty = "_passes AND _rows > 0 AS _passes, _has_failed AND _rows > 0 AS _has_failed"
         self._tables.fill("step_results", f"SELECT * REPLACE ({not_empty}) FROM ({results})")
         self._tables.count_faults("step_results")

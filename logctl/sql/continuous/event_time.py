@@ -16,7 +16,7 @@ NO_TIME: Final = -1
 
 @dataclass
 class EventTime:
-    """`stream_times_ms`: by side of the join ("l" or "r") and partition. Both sides may read the same topic."""
+    """`stream_times_ms`: by side of the join ("l" or "r") and partition."""
 
     stream_times_ms: dict[str, dict[int, int]]
     watermark_ms: int = NO_TIME

@@ -7,8 +7,9 @@ The stages of a step pass rows with these columns:
     _arrival_ms    the higher of the partition's stream time and the watermark when the record was read
     _order         stream time, partition, offset: follows the offsets of a partition, and merges partitions by time
     _is_tombstone  the record's value is null
-    _has_failed    an expression has failed for the row
     _key           only for a table: identifies the row
+
+Rows lack `_arrival_ms` and `_order` if the query needs neither.
 """
 
 from __future__ import annotations
@@ -37,25 +38,27 @@ class FirstUnreadable(NamedTuple):
 
 
 class LoadedInput(NamedTuple):
+    records: int = 0
     rows: int = 0
     unreadable: int = 0
     first_unreadable: FirstUnreadable | None = None
 
 
 class QueryInput:
-    """`side`: "l" or "r". `load` fills the temporary table `table`."""
+    """`side`: "l" or "r". After `load`, the table or subquery `table` has the new rows."""
 
-    def __init__(self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas) -> None:
+    def __init__(self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas | None) -> None:
         self.side = side
         self.relation = plan.inputs["lr".index(side)]
-        self.table = f"step_input_{side}"
         self._tables = tables
         self._decoder = RowDecoder(self.relation, schemas)
         self._fields = _used_fields(plan, self.relation)
         self._key_fields = _key_fields(self.relation)
         self.row_type = _struct_type(self._fields)
         self.key_type = _struct_type(self._key_fields)
+        self._condition = "_key IS NOT NULL" if self.relation.kind == "TABLE" else "true"
         self._needs_stream_time = _needs_stream_time(plan)
+        self.table = f"step_input_{side}" if self._needs_stream_time else self._decoded()
 
     def load(self, chunks: Sequence[RecordChunk], time: EventTime) -> LoadedInput:
         """Also advances the stream times. A table's records without a key are left out and count as failed."""
@@ -64,38 +67,29 @@ class QueryInput:
             return LoadedInput()
         unreadable = self._decoder.decode(self._tables.database, chunks, f"step_decoded_{self.side}")
         times_ms = time.stream_times_ms[self.side]
-        rows = self._tables.fill(self.table, self._query(times_ms, time.watermark_ms))
-        self._tables.failed_rows += records - unreadable.count - rows
-        highest = self._tables.database.execute(f"SELECT _order.p, max(_order.t) FROM {self.table} GROUP BY 1")
-        for partition, time_ms in highest.fetchall():
+        rows = records - unreadable.count
+        if self._needs_stream_time:
+            readable, rows = rows, self._tables.fill(self.table, self._query(times_ms, time.watermark_ms))
+            self._tables.failed_rows += readable - rows
+        highest = f"SELECT ROWPARTITION, max(ROWTIME) FROM step_decoded_{self.side} WHERE {self._condition} GROUP BY 1"
+        for partition, time_ms in self._tables.database.execute(highest).fetchall():
             times_ms[partition] = max(time_ms, times_ms.get(partition, time_ms))
         if not unreadable.count:
-            return LoadedInput(rows)
+            return LoadedInput(records, rows)
         first = FirstUnreadable(self.relation.topic, unreadable.partition, unreadable.offset, unreadable.reason)
-        return LoadedInput(rows, unreadable.count, first)
+        return LoadedInput(records, rows, unreadable.count, first)
 
     def _query(self, times_ms: dict[int, int], watermark_ms: int) -> str:
-        columns = f"{_struct(self._fields)} AS {self.side}, _is_tombstone"
-        condition = "true"
+        before = f"MAP({list(times_ms)}::INTEGER[], {list(times_ms.values())}::BIGINT[])[ROWPARTITION]"
+        running = "max(ROWTIME) OVER (PARTITION BY ROWPARTITION ORDER BY ROWOFFSET ROWS UNBOUNDED PRECEDING)"
+        columns = [f"{{'t': greatest({before}, {running}), 'p': ROWPARTITION, 'o': ROWOFFSET}} AS _order"]
         if self.relation.kind == "TABLE":
-            columns += f", {_struct(self._key_fields)} AS _key"
-            condition = "decoded._key IS NOT NULL"
-        rows = (
-            f"SELECT {columns}, ROWTIME AS _time_ms, ROWPARTITION AS _partition, ROWOFFSET AS _offset "
-            f"FROM step_decoded_{self.side} AS decoded WHERE {condition}"
-        )
-        if self._needs_stream_time:
-            before = f"MAP({list(times_ms)}::INTEGER[], {list(times_ms.values())}::BIGINT[])[_partition]"
-            running = "max(_time_ms) OVER (PARTITION BY _partition ORDER BY _offset ROWS UNBOUNDED PRECEDING)"
-            stream_time = f"greatest({before}, {running})"
-        else:
-            stream_time = "_time_ms"
-        return (
-            "SELECT * EXCLUDE (_partition, _offset, _stream_time_ms), false AS _has_failed, "
-            f"greatest(_stream_time_ms, {watermark_ms}) AS _arrival_ms, "
-            f"{{'t': _stream_time_ms, 'p': _partition, 'o': _offset}}::{ORDER_TYPE} AS _order "
-            f"FROM (SELECT *, {stream_time} AS _stream_time_ms FROM ({rows}))"
-        )
+            columns.append(f"{_struct(self._key_fields)} AS _key")
+        return f"SELECT *, greatest(_order.t, {watermark_ms}) AS _arrival_ms FROM {self._decoded(*columns)}"
+
+    def _decoded(self, *more_columns: str) -> str:
+        columns = [f"{_struct(self._fields)} AS {self.side}", "_is_tombstone", "ROWTIME AS _time_ms", *more_columns]
+        return f"(SELECT {', '.join(columns)} FROM step_decoded_{self.side} AS decoded WHERE {self._condition})"
 
 
 def _needs_stream_time(plan: QueryPlan) -> bool:
@@ -126,7 +120,7 @@ def _key_fields(relation: SqlRelation) -> dict[str, str]:
 
 
 def _struct(fields: dict[str, str]) -> str:
-    values = (f"{quote_name(name)} := decoded.{quote_name(name)}::{field_type}" for name, field_type in fields.items())
+    values = (f"{quote_name(name)} := decoded.{quote_name(name)}" for name in fields)
     return f"struct_pack({', '.join(values)})"
 
 

@@ -34,16 +34,20 @@ class KeyedState:
     def count(self) -> int:
         return int(self._tables.row(f"SELECT count(*) FROM {self._name}")[0])
 
-    def matching(self, wanted: str) -> str:
-        """A subquery for the rows whose keys occur in `wanted`, a table or subquery with the key columns."""
-        return f"(SELECT {self.columns} FROM {self._name} WHERE {self._has_key_in(wanted)})"
+    def candidates(self, wanted: str) -> str:
+        """A subquery for the rows whose keys occur in `wanted`, a table or subquery with the key columns. It may have
+        some rows of other keys too."""
+        return f"(SELECT {self.columns} FROM {self._name} WHERE {self._has_hash_in(wanted)})"
 
     def take(self, wanted: str, into: str) -> int:
         """Move the rows whose keys occur in `wanted` to a temporary table."""
-        return self._move(self._has_key_in(wanted), into)
+        same_key = " AND ".join(f"wanted.{key} IS NOT DISTINCT FROM {self._name}.{key}" for key in self._keys)
+        is_wanted = f"EXISTS (SELECT 1 FROM {wanted} AS wanted WHERE {same_key or 'true'})"
+        return self._move(f"{self._has_hash_in(wanted)} AND {is_wanted}", into)
 
     def update(self, wanted: str, assignment: str, condition: str) -> None:
-        self._tables.row(f"UPDATE {self._name} SET {assignment} WHERE {self._has_key_in(wanted)} AND {condition}")
+        """`condition` alone selects the rows. Their keys occur in `wanted`."""
+        self._tables.row(f"UPDATE {self._name} SET {assignment} WHERE {self._has_hash_in(wanted)} AND {condition}")
 
     def insert(self, rows: str) -> None:
         self._tables.row(f"INSERT INTO {self._name} SELECT {self._hash}, {self.columns} FROM {rows}")
@@ -58,15 +62,13 @@ class KeyedState:
         removal = f"DELETE FROM {self._name} WHERE {condition} RETURNING {self.columns}"
         return self._tables.fill(into, f"WITH removed AS ({removal}) SELECT * FROM removed")
 
-    def _has_key_in(self, wanted: str) -> str:
-        same_key = " AND ".join(f"wanted.{key} IS NOT DISTINCT FROM {self._name}.{key}" for key in self._keys)
-        exact = f"EXISTS (SELECT 1 FROM {wanted} AS wanted WHERE {same_key or 'true'})"
+    def _has_hash_in(self, wanted: str) -> str:
         state_rows = self.count()
         if state_rows <= SMALL_STATE_ROWS:
-            return exact
+            return "true"
         hashes = f"SELECT DISTINCT {self._hash} AS h FROM {wanted}"
         most = int(state_rows / ROWS_PER_LOOKUP)
         count, listed = self._tables.row(f"SELECT count(*), string_agg(h, ',') FROM ({hashes} LIMIT {most + 1})")
         if count > most:
-            return f"_hash IN ({hashes}) AND {exact}"
-        return f"_hash IN '[{listed}]'::UBIGINT[] AND {exact}" if count else "false"
+            return f"_hash IN ({hashes})"
+        return f"_hash IN '[{listed}]'::UBIGINT[]" if count else "false"

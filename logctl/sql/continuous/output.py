@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from logctl.sql.continuous.plan import QueryPlan
-from logctl.sql.continuous.step_tables import StepTables
+from logctl.sql.continuous.step_tables import StepTables, converted
 from logctl.sql.database import quote_name
 from logctl.sql.formats.encoding import RowEncoder
 
@@ -18,14 +18,14 @@ class StepOutput:
     """Stages evaluate `expressions` and pass the rows to `fill`. The columns get the sink's names only for encoding: a
     push query may select a name twice, or ROWTIME."""
 
-    def __init__(self, tables: StepTables, plan: QueryPlan, schemas: SqlSchemas) -> None:
+    def __init__(self, tables: StepTables, plan: QueryPlan, schemas: SqlSchemas | None) -> None:
         self._tables = tables
         self._sink = plan.sink
         self._schemas = schemas
         self._encoder: RowEncoder | None = None
         self.count = 0
         self.expressions = {
-            f"o{number}": output._replace(type=column.type)
+            f"o{number}": converted(output, column.type)
             for number, (output, column) in enumerate(zip(plan.outputs, plan.sink.columns, strict=True))
         }
 

@@ -12,7 +12,7 @@ from logctl.sql.continuous.limits import check_plan
 from logctl.sql.continuous.output import StepOutput
 from logctl.sql.continuous.plan import QueryPlan
 from logctl.sql.continuous.projection import RowProjection
-from logctl.sql.continuous.step_tables import StepTables
+from logctl.sql.continuous.step_tables import StepTables, converted
 from logctl.sql.continuous.stream_join import WindowedJoin
 from logctl.sql.continuous.table_join import TableJoin
 
@@ -48,7 +48,7 @@ class QueryPipeline:
     """All state is in tables of `database`, which serves this query alone. The caller begins and commits the
     transaction of a step, and may go on with the same object after a rollback. Create the object outside of it."""
 
-    def __init__(self, database: duckdb.DuckDBPyConnection, plan: QueryPlan, schemas: SqlSchemas) -> None:
+    def __init__(self, database: duckdb.DuckDBPyConnection, plan: QueryPlan, schemas: SqlSchemas | None) -> None:
         check_plan(plan)
         EventTime.create_table(database)
         self._database = database
@@ -86,12 +86,10 @@ class QueryPipeline:
         if watermark_limit_ms is not None:
             reached_ms = min(reached_ms, watermark_limit_ms)
         self._run_stages([item.rows > 0 for item in loaded], time, reached_ms)
-        topics = {item.relation.topic for item in self._inputs}
-        unreadable = [item.unreadable for item in loaded]
         return StepResult(
-            records_read=sum(chunk.rows for topic in topics for chunk in chunks.get(topic, ())),
+            records_read=sum(item.records for item in loaded),
             late=self._tables.late,
-            unreadable=max(unreadable) if len(topics) == 1 else sum(unreadable),
+            unreadable=sum(item.unreadable for item in loaded),
             failed_rows=self._tables.failed_rows,
             watermark_ms=None if time.watermark_ms == NO_TIME else time.watermark_ms,
             first_unreadable=next((item.first_unreadable for item in loaded if item.first_unreadable), None),
@@ -142,8 +140,6 @@ def _join_stage(tables: StepTables, plan: QueryPlan, inputs: Sequence[QueryInput
         return None
     # Equal keys must have equal hashes, so both sides get the type in which DuckDB would compare them.
     [key_type] = tables.row(f"SELECT typeof(coalesce(NULL::{join.left_key.type}, NULL::{join.right_key.type}))")
-    join = join._replace(
-        left_key=join.left_key._replace(type=key_type), right_key=join.right_key._replace(type=key_type)
-    )
+    join = join._replace(left_key=converted(join.left_key, key_type), right_key=converted(join.right_key, key_type))
     stage = TableJoin if join.right.kind == "TABLE" else WindowedJoin
     return stage(tables, join, inputs[0], inputs[1])

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from logctl.sql.continuous.plan import SqlExpression
 
 if TYPE_CHECKING:
     import duckdb
+
+# An expression that only names a column cannot fail.
+_COLUMN: Final = re.compile(r'([lr]\.)?("[^"]+"|\w+)')
 
 
 class StepTables:
@@ -28,10 +32,9 @@ class StepTables:
 
     def count_faults(self, table: str, is_late: str = "false") -> None:
         """`table` has the column `_has_failed`."""
-        counts = f"count(*) FILTER (WHERE _has_failed), count(*) FILTER (WHERE {is_late})"
-        failed_rows, late = self.row(f"SELECT {counts} FROM {table}")
-        self.failed_rows += failed_rows
-        self.late += late
+        failed_rows, late = self.row(f"SELECT sum(_has_failed::INTEGER), sum(({is_late})::INTEGER) FROM {table}")
+        self.failed_rows += failed_rows or 0
+        self.late += late or 0
 
 
 def evaluate(
@@ -41,24 +44,36 @@ def evaluate(
     condition: SqlExpression | None = None,
     *,
     keeps_rejected: bool = False,
+    failed_before: str = "false",
 ) -> str:
     """A query over `rows` with the `carried` columns, a column for each expression, `_passes` and `_has_failed`.
 
-    An expression that fails for a row is null there, and sets `_has_failed`, which `rows` must have too. Rows that
-    `condition` rejects are left out, unless they have failed or `keeps_rejected` is set."""
-    passes, has_failed = "true", "_has_failed"
+    An expression that fails for a row is null there, and sets `_has_failed`. Rows that `condition` rejects are left
+    out, unless they have failed or `keeps_rejected` is set. Planning takes most of a small step's time, so the query
+    has no level that it does not need."""
+    passes, has_failed, kept = "true", failed_before, ""
     if condition is not None:
         rows = f"(SELECT *, {_attempt(condition)} AS _condition FROM {rows})"
-        passes, has_failed = "coalesce(_condition.v, false)", "_has_failed OR _condition IS NULL"
-    attempts = [f"{_attempt(expression)} AS _attempt_{name}" for name, expression in expressions.items()]
-    attempted = ", ".join([*carried, *attempts, f"{passes} AS _passes", f"{has_failed} AS _failed_before"])
-    kept = "true" if keeps_rejected else f"{passes} OR {has_failed}"
-    any_failed = " OR ".join(f"_attempt_{name} IS NULL" for name in expressions) or "false"
-    columns = [*carried, *(f"_attempt_{name}.v AS {name}" for name in expressions), "_passes"]
-    return (
-        f"SELECT {', '.join(columns)}, _failed_before OR (_passes AND ({any_failed})) AS _has_failed "
-        f"FROM (SELECT {attempted} FROM {rows} WHERE {kept})"
+        passes, has_failed = "coalesce(_condition.v, false)", f"{failed_before} OR _condition IS NULL"
+        kept = "" if keeps_rejected else f" WHERE {passes} OR {has_failed}"
+    attempted = [name for name, expression in expressions.items() if not _COLUMN.fullmatch(expression.sql)]
+    values = (
+        f"{_attempt(expression) if name in attempted else f'CAST({expression.sql} AS {expression.type})'} AS {name}"
+        for name, expression in expressions.items()
     )
+    columns = ", ".join([*carried, *values, f"{passes} AS _passes", f"{has_failed} AS _has_failed"])
+    query = f"SELECT {columns} FROM {rows}{kept}"
+    if not attempted:
+        return query
+    any_failed = " OR ".join(f"{name} IS NULL" for name in attempted)
+    unpacked = ", ".join(f"{name}.v AS {name}" for name in attempted)
+    return f"SELECT * REPLACE ({unpacked}, _has_failed OR (_passes AND ({any_failed})) AS _has_failed) FROM ({query})"
+
+
+def converted(expression: SqlExpression, new_type: str) -> SqlExpression:
+    if expression.type == new_type:
+        return expression
+    return SqlExpression(f"CAST({expression.sql} AS {new_type})", new_type)
 
 
 def _attempt(expression: SqlExpression) -> str:

@@ -77,7 +77,7 @@ class WindowedJoin:
         if not parts:
             return None
         return (
-            f"(SELECT l, r, _time_ms, {NO_TIME}::BIGINT AS _arrival_ms, false AS _is_tombstone, false AS _has_failed, "
+            f"(SELECT l, r, _time_ms, {NO_TIME}::BIGINT AS _arrival_ms, false AS _is_tombstone, "
             "{'t': greatest(l_order.t, r_order.t), 'l': l_order, 'r': r_order} AS _order "
             f"FROM ({' UNION ALL BY NAME '.join(parts)}))"
         )
@@ -88,9 +88,13 @@ class WindowedJoin:
     def _match(self, arrived: list[_JoinSide]) -> None:
         for side in arrived:
             self._admit(side)
-        pairs = [self._pairs(side, self._other(side).buffer.matching(self._probes(side))) for side in arrived]
-        if len(arrived) == 2:
-            pairs.append(self._pairs(self._left, f"(FROM {self._right.arrived} WHERE _is_open)"))
+        pairs = []
+        for side in arrived:
+            buffer = self._other(side).buffer
+            partners = buffer.candidates(self._probes(side))
+            if side is self._left and self._right in arrived:
+                partners = f"({partners} UNION ALL SELECT {buffer.columns} FROM {self._right.arrived} WHERE _is_open)"
+            pairs.append(self._pairs(side, partners))
         has_pairs = self._tables.fill("step_pairs", " UNION ALL BY NAME ".join(pairs)) > 0
         for side in (self._left, self._right):
             is_matched = f"_order IN (SELECT {side.name}_order FROM step_pairs)" if side.is_outer else "false"
@@ -99,7 +103,8 @@ class WindowedJoin:
                 side.buffer.update(wanted, "_is_matched = true", f"NOT _is_matched AND {is_matched}")
             if side in arrived:
                 is_kept = "_is_open" if side.is_outer else "_is_open AND k IS NOT NULL"
-                side.buffer.insert(f"(SELECT *, {is_matched} AS _is_matched FROM {side.arrived} WHERE {is_kept})")
+                rows = f"SELECT * REPLACE ({is_matched} AS _is_matched) FROM {side.arrived}"
+                side.buffer.insert(f"({rows} WHERE {is_kept})")
 
     def _admit(self, side: _JoinSide) -> None:
         """A record is late if a partner may have expired before it arrived. It is dropped if it has expired itself."""
@@ -107,7 +112,7 @@ class WindowedJoin:
         keyed = evaluate(rows, {"k": side.key}, [side.name, "_time_ms", "_arrival_ms", "_order"])
         self._tables.fill(
             side.arrived,
-            f"SELECT *, _time_ms // {self._bucket_ms} AS _bucket, "
+            f"SELECT *, _time_ms // {self._bucket_ms} AS _bucket, false AS _is_matched, "
             f"_time_ms + {side.after_ms + self._grace_ms + 1} AS _expires_ms, _arrival_ms < _expires_ms AS _is_open "
             f"FROM ({keyed})",
         )

@@ -68,17 +68,17 @@ class TableJoin:
         as_of = f"greatest(_time_ms, _arrival_ms - {self._history_ms})"
         self._tables.fill("step_lookups", f"SELECT *, {as_of} AS _as_of_ms FROM ({keyed})")
         self._tables.count_faults("step_lookups", "_as_of_ms > _time_ms")
-        self._tables.fill("step_current", f"FROM {self._current.matching('step_lookups')}")
+        self._tables.fill("step_current", f"FROM {self._current.candidates('step_lookups')}")
         versions = "step_current"
         earlier = "SELECT k, min(_as_of_ms) AS _as_of_ms FROM step_lookups JOIN step_current USING (k)"
         if self._tables.fill("step_earlier", f"{earlier} WHERE _as_of_ms < _from_ms GROUP BY k"):
             [oldest_ms] = self._tables.row("SELECT min(_as_of_ms) FROM step_earlier")
-            history = self._history.matching("step_earlier")
+            history = self._history.candidates("step_earlier")
             versions = f"(FROM step_current UNION ALL FROM {history} WHERE _expires_ms > {oldest_ms})"
         self._tables.fill(
             "step_joined",
             f"""SELECT l, CASE WHEN NOT version._is_tombstone THEN r END AS r, _time_ms, _arrival_ms, _order,
-                false AS _is_tombstone, false AS _has_failed
+                false AS _is_tombstone
             FROM step_lookups AS lookup ASOF LEFT JOIN {versions} AS version
                 ON lookup.k = version.k AND lookup._as_of_ms >= version._from_ms
             WHERE {"NOT version._is_tombstone" if self._join.kind == "INNER" else "true"}""",
