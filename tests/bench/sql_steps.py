@@ -1,0 +1,86 @@
+"""CPU time of a continuous query's step, with its commit and its encoded output, as the state grows tenfold.
+
+    PYTHONPATH=tests python tests/bench/sql_steps.py [--keys 100000] [--records 100] [QUERY ...]
+
+The goal: a step with ten times the state takes at most 1.5 times as long. No cluster is involved."""
+
+from __future__ import annotations
+
+import argparse
+import random
+import statistics
+import tempfile
+import time
+from pathlib import Path
+
+from support.sql_oracle import CASES, START_MS, OracleEvent
+from support.sql_steps import SteppedQuery, plan_of_text
+
+GOAL_RATIO = 1.5
+STEPS = 15
+FILL_RECORDS = 50_000
+QUERIES = {
+    "aggregate": "SELECT customer, COUNT(*) AS n, SUM(amount) AS total FROM orders GROUP BY customer EMIT CHANGES",
+    "window": "SELECT customer, COUNT(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY customer EMIT CHANGES",
+    "retraction": CASES["retraction"].select,
+    "table_join": CASES["table_join"].select,
+    "stream_join": "SELECT o.id, o.amount, p.paid FROM orders o LEFT JOIN payments p WITHIN 1 HOUR "
+    "GRACE PERIOD 1 MINUTE ON o.id = p.id EMIT CHANGES",
+}
+
+
+def event(topic: str, number: int, time_ms: int) -> OracleEvent:
+    key = f"key-{number}"
+    values = {
+        "orders": {"customer": key, "item": "a", "amount": number % 100},
+        "payments": {"paid": 1},
+        "customers": {"region": f"r{number % 50}", "credit": 50},
+    }
+    return OracleEvent(topic, 0, time_ms, key, values[topic])
+
+
+def cpu_s(query: SteppedQuery, events: list[OracleEvent]) -> float:
+    chunks = query.chunks(events)
+    started_s = time.process_time()
+    query.database.begin()
+    query.pipeline.step(chunks, query.partitions)
+    query.pipeline.records()
+    query.database.commit()
+    return time.process_time() - started_s
+
+
+def measure(select: str, keys: int, records: int) -> tuple[float, float]:
+    """The records per CPU second while the state is filled, and the median of the small steps in ms."""
+    plan = plan_of_text(f"CREATE {'TABLE' if 'GROUP BY' in select else 'STREAM'} result AS {select}")
+    topics = [relation.topic for relation in plan.inputs]
+    rng = random.Random(1)
+    with tempfile.TemporaryDirectory() as folder:
+        query = SteppedQuery(plan, Path(folder), file=Path(folder, "state.duckdb"))
+        fill_s = sum(
+            cpu_s(query, [event(topics[-1], n, START_MS) for n in range(first, min(first + FILL_RECORDS, keys))])
+            for first in range(0, keys, FILL_RECORDS)
+        )
+        query.database.execute("CHECKPOINT")
+        steps_s = [
+            cpu_s(query, [event(topics[n % len(topics)], rng.randrange(keys), START_MS + step) for n in range(records)])
+            for step in range(STEPS)
+        ]
+        query.database.close()
+    return keys / fill_s, statistics.median(steps_s) * 1000
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("queries", nargs="*", default=list(QUERIES), metavar="QUERY", help=", ".join(QUERIES))
+    parser.add_argument("--keys", type=int, default=100_000, help="keys in the smaller state")
+    parser.add_argument("--records", type=int, default=100, help="records in a step")
+    arguments = parser.parse_args()
+    for name in arguments.queries:
+        _, small_ms = measure(QUERIES[name], arguments.keys, arguments.records)
+        rate, large_ms = measure(QUERIES[name], arguments.keys * 10, arguments.records)
+        verdict = "met" if large_ms <= GOAL_RATIO * small_ms else "missed"
+        print(f"{name:12} {small_ms:6.1f} ms, tenfold {large_ms:6.1f} ms: {verdict}; {rate:,.0f} new keys/s")
+
+
+if __name__ == "__main__":
+    main()
