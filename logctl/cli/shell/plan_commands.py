@@ -89,6 +89,7 @@ ACTIONS: Final = {
     "query restart": "definition.edit definition.submit_job definition.stop_job",
     "query pause": "definition.pause",
     "query resume": "definition.resume",
+    "sql": "definition.edit definition.pause definition.resume definition.submit_job definition.stop_job rows.insert",
     "state apply": (
         "topic.create topic.add_partitions topic.delete config.change acl.grant acl.revoke quota.change user.set "
         "user.delete replicas.move"

@@ -5,8 +5,8 @@ from __future__ import annotations
 import signal
 import threading
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
-from typing import Final
+from contextlib import AbstractContextManager, contextmanager, suppress
+from typing import TYPE_CHECKING, Final
 
 from logctl.admin.contexts.session import Session, session_with
 from logctl.admin.listings.cells import counted
@@ -23,7 +23,10 @@ from logctl.cli.sql.result_output import result_writer
 from logctl.cli.sql.scripts import ScriptStatement
 from logctl.errors import Cancelled, LogctlError, UsageError
 from logctl.sql.ksql.script import is_question
-from logctl.sql.ksql.statements import SetOffsetReset, SqlStatement
+from logctl.sql.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, SetOffsetReset, SqlStatement
+
+if TYPE_CHECKING:
+    from logctl.admin.sql.create import CreateStatement
 
 _BAR_CELLS: Final = 20
 
@@ -41,22 +44,43 @@ class StatementRunner:
         self.session = session
         self._common = common
         self._options = options
-        self._from_beginning = options.from_beginning
+        self._flag_from_beginning = options.from_beginning
 
     def run_script(self, statements: Sequence[ScriptStatement]) -> int:
         """Returns the exit code. The syntax of all KSQL statements is checked before the first statement runs."""
         self._check_parquet(statements)
         parsed = [_parsed(statement) for statement in statements]
-        code: int = Exit.DONE
+        codes: list[int] = []
+        creations: list[CreateStatement] = []
         for statement, meaning in zip(statements, parsed, strict=True):
             if isinstance(meaning, SetOffsetReset):
-                chosen = meaning.from_beginning
-                self._from_beginning = self._options.from_beginning if chosen is None else chosen
-                continue
-            with statement.named_in_errors():
-                code = max(code, self._run(statement.text))
-            output.flush()
-        return code
+                chosen = self._flag_from_beginning if meaning.from_beginning is None else meaning.from_beginning
+                self._options = self._options._replace(from_beginning=chosen)
+            elif isinstance(meaning, CreateRelation | CreateAsSelect | InsertSelect):
+                from logctl.admin.sql.create import CreateStatement
+
+                creations.append(CreateStatement(statement.text, meaning, self._options, statement.place))
+            else:
+                codes.append(self._create(creations))
+                creations = []
+                with statement.named_in_errors():
+                    codes.append(self._run(statement.text))
+                output.flush()
+        return max([*codes, self._create(creations)])
+
+    def _create(self, creations: Sequence[CreateStatement]) -> int:
+        """Consecutive definitions are one change, so that a preview can use the streams and tables before it."""
+        if not creations:
+            return Exit.DONE
+        from logctl.admin.sql.create import CreateDefinitions
+
+        with self._new_session() as session:
+            return change(session, CreateDefinitions(tuple(creations)), self._common.flags)
+
+    def _new_session(self) -> AbstractContextManager[Session]:
+        """Each statement has its own connections: Ctrl-C can leave a request without its response."""
+        first = self.session
+        return session_with(first.approach, first.target, first.timeout_s, first.front_end)
 
     def _check_parquet(self, statements: Sequence[ScriptStatement]) -> None:
         if self._options.parquet_file is None:
@@ -67,17 +91,14 @@ class StatementRunner:
             raise UsageError("--parquet cannot be combined with --dry-run, --output or --no-headers")
 
     def _run(self, text: str) -> int:
-        """Each statement has its own connections: Ctrl-C can leave a request without its response."""
-        first, progress, cancelled = self.session, Progress(), threading.Event()
+        progress, cancelled = Progress(), threading.Event()
 
         def show_progress(records_read: int, records_total: int) -> None:
             if progress.due():
                 progress.show_line(progress_line(records_read, records_total, progress.elapsed_s))
 
-        options = self._options._replace(
-            from_beginning=self._from_beginning, on_progress=show_progress, cancelled=cancelled
-        )
-        with session_with(first.approach, first.target, first.timeout_s, first.front_end) as session:
+        options = self._options._replace(on_progress=show_progress, cancelled=cancelled)
+        with self._new_session() as session:
             try:
                 with termination_as_interrupt(), _interruptible(cancelled):
                     prepared = prepare(session, text, options)
