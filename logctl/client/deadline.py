@@ -55,6 +55,11 @@ class Deadline:
     def cancelled(self) -> bool:
         return self._cancelled.is_set()
 
+    @property
+    def cancellation(self) -> threading.Event:
+        """Set by `cancel`. For work that has no time limit as a whole, but must end with this deadline's work."""
+        return self._cancelled
+
     def cancel(self) -> None:
         """End it now, for good: neither `extend` nor `renew` gives it time again. From any thread."""
         self._cancelled.set()

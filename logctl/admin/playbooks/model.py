@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression
+from logctl.admin.playbooks.sql_check import SqlQuestion
 
 STOP: Final = "stop"
 ROLLBACK: Final = "rollback"
@@ -39,11 +40,13 @@ class ChangeAct(NamedTuple):
 
 
 class CheckAct(NamedTuple):
-    """A condition that must hold: at once, or within `deadline_s`. `otherwise`: what to say when it does not."""
+    """A condition that must hold: at once, or within `deadline_s`. `otherwise`: what to say when it does not.
+    `question`: both can read its result as `rows`."""
 
     condition: Expression
     deadline_s: float = 0.0
     otherwise: Any = None
+    question: SqlQuestion | None = None
 
 
 class RemoteAct(NamedTuple):

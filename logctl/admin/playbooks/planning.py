@@ -231,6 +231,9 @@ class PlaybookPlanner:
     ) -> PlannedStep:
         waits = f"waits {duration_text(int(act.deadline_s * 1000))} at most for " if act.deadline_s else ""
         behind = self._unforeseen or self._projected
+        if act.question is not None and (behind or waits):
+            return self._question_later(key, title, f"{waits}{act.condition.text}", bool(waits))
+        variables = variables.with_rows(act, self._session)
         holds = variables.truth(act.condition, self._session)  # also for a forecast, which shows the error
         if behind and variables.reads_cluster(act.condition):
             if waits:
@@ -244,6 +247,12 @@ class PlaybookPlanner:
             otherwise = "" if act.otherwise is None else shown(variables.filled(act.otherwise, self._session))
             return PlannedStep(key, title, REFUSED, tuple(filter(None, (f"{act.condition.text} {state}", otherwise))))
         return PlannedStep(key, title, CHECKED, (f"{waits}{act.condition.text}, which {state}",))
+
+    def _question_later(self, key: str, title: str, condition: str, waits: bool) -> PlannedStep:
+        """The question is not asked now: it may read whole topics, and its result would be out of date."""
+        if waits:
+            self._unforeseen = key
+        return PlannedStep(key, title, CHECKED, (f"{condition}, evaluated when the step is reached",))
 
     def _change(
         self, step: PlaybookStep, act: ChangeAct, key: str, title: str, variables: PlaybookVariables
@@ -342,7 +351,9 @@ def _read_by(step: PlaybookStep) -> list[Any]:
     act = step.act
     if isinstance(act, LoopAct):
         return [act.where]
-    return [act.condition] if isinstance(act, CheckAct) else [value for value in act if not isinstance(value, str)]
+    if isinstance(act, CheckAct):
+        return [act.condition, *(act.question.values if act.question else ())]
+    return [value for value in act if not isinstance(value, str)]
 
 
 def worst(steps: Sequence[PlaybookStep]) -> Risk:

@@ -47,6 +47,7 @@ from logctl.admin.playbooks.model import (
 )
 from logctl.admin.playbooks.parameters import TYPES, converted
 from logctl.admin.playbooks.retries import read_retries
+from logctl.admin.playbooks.sql_check import ROWS, SqlQuestion, read_question
 from logctl.errors import UsageError
 
 _NAME: Final = re.compile(r"[a-z][a-z0-9-]*")
@@ -209,9 +210,11 @@ class _Reader:
         return ChangeAct(noun, change.verb, arguments)
 
     def check(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
+        question = _question(fields["sql"], scope) if "sql" in fields else None
+        scope = scope if question is None else scope.plus(ROWS)
         otherwise = _text(fields["otherwise"], scope) if "otherwise" in fields else None
         deadline_s = fields["deadline"].duration_s() if "deadline" in fields else 0.0
-        return CheckAct(_condition(given, scope), deadline_s, otherwise)
+        return CheckAct(_condition(given, scope), deadline_s, otherwise, question)
 
     def loop(self, given: PlaybookField, fields: Mapping[str, PlaybookField], scope: _Scope) -> Act:
         noun = given.one_of(tuple(ORDERS))
@@ -266,8 +269,8 @@ class StepKind(NamedTuple):
 
 STEP_KINDS: Final[Mapping[str, StepKind]] = {
     "change": StepKind(_Reader.change, ("with",)),
-    "check": StepKind(_Reader.check, ("otherwise",)),
-    "until": StepKind(_Reader.check, ("deadline", "otherwise"), ("deadline",)),
+    "check": StepKind(_Reader.check, ("sql", "otherwise")),
+    "until": StepKind(_Reader.check, ("deadline", "sql", "otherwise"), ("deadline",)),
     "approve": StepKind(_Reader.approval),
     "tell": StepKind(_Reader.tell),
     "for_each": StepKind(_Reader.loop, ("as", "order", "where", "steps"), ("steps",)),
@@ -362,6 +365,16 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
                 hint = "use secrets only in `run` and conditions; give a logctl command env:NAME or file:PATH"
                 field.refuse(f"{name} is a secret, but the field's value would be shown and kept in the journal", hint)
     return found
+
+
+def _question(field: PlaybookField, scope: _Scope) -> SqlQuestion:
+    if ROWS in scope.names:
+        field.refuse(f"variable {ROWS} is already defined", f"rename the variable: the result of sql is called {ROWS}")
+    text = _text(field, scope)
+    try:
+        return read_question(text)
+    except UsageError as error:
+        field.refuse(error.message, error.hint)
 
 
 def _condition(field: PlaybookField, scope: _Scope) -> Expression:

@@ -421,25 +421,32 @@ class PlaybookRun:
     def _check(self, act: CheckAct, key: str, variables: PlaybookVariables) -> Events:
         patience = self._now(act.deadline_s).deadline
         backoff = Backoff()
-        while not self._holds(act, variables):
+        while True:
+            started_s = patience.elapsed_s
+            holds, seen = self._holds(act, variables, patience)
+            if holds:
+                return True
             if self._session.deadline.cancelled:
                 raise Cancelled("the playbook run was cancelled while it waited for a condition")
-            if patience.expired:
+            if patience.expired and (act.question is None or seen is not variables):
                 waited = f" after {act.deadline_s:g} s" if act.deadline_s else ""
-                otherwise = "" if act.otherwise is None else shown(variables.filled(act.otherwise, self._now()))
+                otherwise = "" if act.otherwise is None else shown(seen.filled(act.otherwise, self._now()))
                 raise OperationFailed(otherwise or f"`{act.condition.text}` does not hold{waited}", act.condition.where)
             yield PlaybookWaits(key, f"waiting for {act.condition.text}", patience.left_s)
+            if act.question is not None:
+                patience.pause(patience.elapsed_s - started_s)  # topics are read half of the time at most
             backoff.pause(patience)
-        return True
 
-    def _holds(self, act: CheckAct, variables: PlaybookVariables) -> bool:
-        """A cluster that does not answer for a while is waited for, where there is a deadline."""
+    def _holds(self, act: CheckAct, variables: PlaybookVariables, patience: Deadline) -> tuple[bool, PlaybookVariables]:
+        """The truth of the condition, and the variables that it has read. A cluster that does not answer for a while is
+        waited for, where there is a deadline."""
         try:
-            return variables.truth(act.condition, self._now())
+            seen = variables.with_rows(act, self._now())
+            return seen.truth(act.condition, self._now()), seen
         except (Unreachable, DeadlineExceeded):
-            if not act.deadline_s:
+            if not act.deadline_s or (act.question is not None and patience.expired):
                 raise
-            return False
+            return False, variables
 
     def _remote(self, step: PlaybookStep, act: RemoteAct, key: str, variables: PlaybookVariables) -> Events:
         hosts, arguments = variables.filled([act.hosts, act.arguments], self._now(), for_command=True)

@@ -91,6 +91,7 @@ _OF_KINDS: Final[dict[str, Any]] = {
     "check": {**_EXPRESSION, "description": "The step fails unless this condition is true."},
     "until": {**_EXPRESSION, "description": "The step waits, up to its deadline, until this condition is true."},
     "deadline": {"type": ["string", "integer"], "description": "Time limit of the step, such as 90s, 10m or 2h."},
+    "sql": {**_TEXT, "description": "A SELECT over topics. The step's condition reads the result as `rows`."},
     "otherwise": {**_TEXT, "description": "Error message to show if the step's condition is false."},
     "approve": {**_TEXT, "description": "A question to the operator."},
     "tell": {**_TEXT, "description": "Text for the operator."},

@@ -11,10 +11,11 @@ from logctl.admin.changes.plan_files import secrets_missing
 from logctl.admin.contexts.session import Session
 from logctl.admin.playbooks.expressions import Expression, filled, names_in, shown
 from logctl.admin.playbooks.facts import FACTS, ORDERS, machines_of, observed
-from logctl.admin.playbooks.model import MACHINE, LoopAct, RemoteAct
+from logctl.admin.playbooks.model import MACHINE, CheckAct, LoopAct, RemoteAct
 from logctl.admin.playbooks.projection import Projection
 from logctl.admin.playbooks.remote_nodes import NodeAccess
 from logctl.admin.playbooks.secret_values import evaluate, secrets_in
+from logctl.admin.playbooks.sql_check import ROWS, question_rows
 from logctl.errors import OperationFailed
 from logctl.security.secrets import HIDDEN
 
@@ -64,6 +65,15 @@ class PlaybookVariables:
     def truth(self, condition: Expression, session: Session) -> bool:
         """Raises OperationFailed."""
         return evaluate(condition.truth, condition.names, self._read(condition.names, session))
+
+    def with_rows(self, act: CheckAct, session: Session) -> PlaybookVariables:
+        """The variables of a check, with the present result of its question if it has one."""
+        if act.question is None:
+            return self
+        text = act.question.text(self.filled(act.question.values, session))
+        rows = question_rows(session, text)
+        session.deadline.renew()  # the time limit applies to each request of a question, not to the whole question
+        return self.inside(ROWS, rows)
 
     def items(self, loop: LoopAct, session: Session, nodes: NodeAccess | None) -> list[Any]:
         """What the loop goes through now, in its order."""

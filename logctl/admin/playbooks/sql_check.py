@@ -1,0 +1,118 @@
+"""The `sql` field of a check: a question whose result the condition reads as `rows`.
+
+The value of a `${...}` never becomes SQL: inside quotes it is escaped, and elsewhere it is written as a literal.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from decimal import Decimal
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from logctl.admin.playbooks.expressions import Expression, Template, shown
+from logctl.errors import Cancelled, OperationFailed, UsageError
+from logctl.sql.ksql.script import is_question, lexemes, split_statements
+
+if TYPE_CHECKING:
+    from logctl.admin.contexts.session import Session
+
+ROWS: Final = "rows"
+ROWS_MAX: Final = 1000
+_STAND_IN: Final = " 0 "
+"""Takes the place of an expression while the text around it is examined."""
+_INTEGERS: Final = range(-(1 << 63), 1 << 63)
+
+
+class SqlQuestion(NamedTuple):
+    """`texts`: the SQL before, between and behind the `values`. `quotes`: the quotation mark around each value."""
+
+    texts: tuple[str, ...]
+    values: tuple[Template, ...]
+    quotes: tuple[str, ...]
+
+    def text(self, values: Sequence[Any]) -> str:
+        """The statement with the evaluated `values`. Raises OperationFailed."""
+        written = [
+            shown(value).replace(quote, quote * 2) if quote else f" {_literal(value)} "
+            for value, quote in zip(values, self.quotes, strict=True)
+        ]
+        return "".join(text + value for text, value in zip(self.texts, [*written, ""], strict=True))
+
+
+def read_question(template: Template | str) -> SqlQuestion:
+    """Raises UsageError for anything but one SELECT without EMIT."""
+    texts, values, starts = [""], [], []
+    outline = ""
+    for piece in template.pieces if isinstance(template, Template) else (template,):
+        if isinstance(piece, Expression):
+            values.append(Template((piece,)))
+            starts.append(len(outline) + 1)
+            texts.append("")
+        else:
+            texts[-1] += piece
+        outline += _STAND_IN if isinstance(piece, Expression) else piece
+    if len(split_statements(outline)) != 1 or not is_question(outline):
+        raise UsageError("sql must be one SELECT without EMIT", "run other statements with `change: query apply`")
+    return SqlQuestion(tuple(texts), tuple(values), tuple(_quote_at(outline, start) for start in starts))
+
+
+def _quote_at(outline: str, position: int) -> str:
+    around = next((lexeme.text for lexeme in lexemes(outline) if lexeme.start <= position < lexeme.end), "")
+    if around == _STAND_IN.strip():
+        return ""
+    if around[:1] not in ("'", '"', "`"):
+        raise UsageError(
+            "sql has a ${...} in a comment, or in a text that is quoted with E'...' or $$",
+            "use plain quotes, or write $${ for the text ${",
+        )
+    return around[0]
+
+
+def _literal(value: Any) -> str:
+    if value is None or isinstance(value, bool):
+        return "NULL" if value is None else shown(value)
+    if isinstance(value, int) or (isinstance(value, float) and math.isfinite(value)):
+        return repr(value) if value >= 0 else f"({value!r})"
+    if isinstance(value, str):
+        return "'" + value.replace("'", "''") + "'"
+    if isinstance(value, list | tuple):
+        return f"[{', '.join(map(_literal, value))}]"
+    raise OperationFailed(f"{value!r} cannot be written as a SQL literal", "use a text, number, boolean or list")
+
+
+def question_rows(session: Session, text: str) -> list[dict[str, Any]]:
+    """The whole result, with the context's masks. An unreadable record is a failure: no condition is judged on a part
+    of the records."""
+    from logctl.admin.sql.answer import SqlAnswer, SqlOptions
+    from logctl.admin.sql.result_values import row_document, unique_names
+    from logctl.admin.sql.statements import prepare
+
+    rows: list[tuple[Any, ...]] = []
+    answer = prepare(session, text, SqlOptions(strict=True, cancelled=session.deadline.cancellation))
+    assert isinstance(answer, SqlAnswer), "the reader admits only questions"
+    with answer:
+        for batch in answer.batches():
+            rows += batch
+            if len(rows) > ROWS_MAX:
+                raise OperationFailed(
+                    f"the result of sql has more than {ROWS_MAX:,} rows", "aggregate the rows, or add a LIMIT"
+                )
+    if session.deadline.cancelled:
+        raise Cancelled("the playbook run was cancelled during a question")
+    names = unique_names([column.name for column in answer.columns])
+    types = [column.type for column in answer.columns]
+    return [_for_expressions(row_document(names, types, row, Decimal)) for row in rows]
+
+
+def _for_expressions(value: Any) -> Any:
+    """CEL has 64-bit integers and doubles. A number whose digits fit neither becomes text."""
+    if isinstance(value, dict):
+        return {name: _for_expressions(item) for name, item in value.items()}
+    if isinstance(value, list):
+        return [_for_expressions(item) for item in value]
+    if isinstance(value, Decimal):
+        if value.adjusted() < 19 and value == value.to_integral_value() and int(value) in _INTEGERS:
+            return int(value)
+        return float(value) if Decimal(repr(float(value))) == value else str(value)
+    return str(value) if isinstance(value, int) and value not in _INTEGERS else value
