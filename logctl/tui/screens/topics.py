@@ -12,9 +12,10 @@ from logctl.admin.listings.columns import Column, frequency, plain
 from logctl.admin.listings.units import UNKNOWN
 from logctl.admin.topics.listing import LISTED, SIZED
 from logctl.errors import AccessDenied
-from logctl.tui.control.actions import ONE, changes, names, opens
+from logctl.tui.control.actions import ONE, changes, names, opens, opens_row
 from logctl.tui.data.collect import Item, PolledSource, ReadItems
 from logctl.tui.data.sources import HEALTH, TOPICS, read_rows, reasons
+from logctl.tui.screens.sql import first_rows
 from logctl.tui.screens.topic_page import FAULTS, faults_role, faults_text, figure_meter, records_text, topic_faults
 from logctl.tui.view import Detail, ResourceView, field_lines
 from logctl.tui.widgets.columns import ESSENTIAL, MUTED, NOT_READ, TableColumn, figure, listed
@@ -86,6 +87,7 @@ class Topics(ResourceView):
         opens("topics.messages", "Open", "messages", "enter|m"),
         opens("topics.partitions", "Partitions", "partitions", "P", hint=False),
         opens("topics.configs", "Settings", "configs", "s"),
+        opens_row("topics.sql", "Ask in SQL", lambda item: ("sql", first_rows(item["name"])), "S")._replace(hint=False),
         changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
         changes("topics.alter", "Edit", ("topic", "alter"), _to_alter, "e", ONE),
         changes("topics.delete", "Delete", ("topic", "delete"), names("topics"), "ctrl+d"),

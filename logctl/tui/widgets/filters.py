@@ -20,7 +20,7 @@ from logctl.tui.widgets.columns import TableColumn
 
 Keep = Callable[[Item], bool]
 
-_PART: Final = re.compile(r"(!?)(?:(re:)(.+)|([A-Za-z][\w-]*)(>=|<=|=|>|<)(.*)|(.+))")
+_PART: Final = re.compile(r"(!?)(?:(re:)(.+)|([A-Za-z_][\w-]*)(>=|<=|=|>|<)(.*)|(.+))")
 _NUMBER: Final = re.compile(r"(-?\d+(?:\.\d+)?)\s*([A-Za-z]*)")
 _FACTORS: Final = {"": 1, "b": 1, "k": 1000, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40}
 
@@ -50,7 +50,7 @@ def _part(text: str, columns: Sequence[TableColumn]) -> Keep:
 
 def _column(title: str, columns: Sequence[TableColumn]) -> TableColumn | None:
     wanted = title.upper().replace("_", "-")
-    return next((column for column in columns if column.title == wanted), None)
+    return next((column for column in columns if column.title.replace("_", "-") == wanted), None)
 
 
 def _named(text: str, columns: Sequence[TableColumn]) -> Keep:

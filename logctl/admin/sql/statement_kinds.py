@@ -1,0 +1,29 @@
+"""What a front end needs to know of a statement before it is parsed. No heavy imports."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logctl.errors import UsageError
+from logctl.sql.ksql.script import lexemes, split_statements
+
+_WRITING_WORDS: Final = frozenset({"CREATE", "INSERT", "DROP", "TERMINATE", "PAUSE", "RESUME"})
+_SETTING_WORDS: Final = frozenset({"SET", "UNSET"})
+
+
+def single_statement(text: str) -> str:
+    """The statement without its semicolon. Raises UsageError for a script, and for SET, which needs a script."""
+    statements = split_statements(text)
+    if len(statements) != 1:
+        raise UsageError(f"expected one statement, but found {len(statements)}", "run a script with `logctl sql -f`")
+    if _first_word(statements[0].text) in _SETTING_WORDS:
+        raise UsageError("SET and UNSET apply only to the later statements of `logctl sql`")
+    return statements[0].text
+
+
+def writes(statement: str) -> bool:
+    return _first_word(statement) in _WRITING_WORDS
+
+
+def _first_word(statement: str) -> str:
+    return next(lexemes(statement)).text.upper()

@@ -1,0 +1,1 @@
+"""The view of SQL questions: the running statement, its pane, and the editor."""
