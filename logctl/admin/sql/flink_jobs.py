@@ -6,23 +6,28 @@ after an interruption, and the job id in a definition is only information. Flink
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.sql.flink_gateway import FlinkSession, gateway_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import UsageError
+from logctl.errors import DeadlineExceeded, OperationFailed
 from logctl.sql.continuous.plan import QueryPlan
-from logctl.sql.definitions import QueryDefinition
+from logctl.sql.definitions import QueryDefinition, plan_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from logctl.admin.contexts.session import Session
     from logctl.admin.sql.answer import SqlAnswer, SqlOptions
     from logctl.sql.continuous.plan import SqlRelation
+    from logctl.sql.flink.sources import TopicReading
 
 _ENDED: Final = ("FINISHED", "CANCELED", "FAILED")
+_JOB_PREFIX: Final = "logctl-sql-"
+_POLL_S: Final = 0.2
+_PLANNING_S: Final = 120.0
+"""The least time for Flink to plan and start a job. The first statement of a JVM takes most of it on a busy machine."""
+_LOG_HINT: Final = "the JobManager's log has the cause (for a local Flink: `logctl service logs`)"
 
 
 class FlinkJob(NamedTuple):
@@ -39,7 +44,10 @@ class FlinkJob(NamedTuple):
 
 def check_plan(plan: QueryPlan) -> None:
     """Raises UsageError for a plan that Flink cannot run with the same meaning. Nothing is sent."""
-    raise UsageError("Flink cannot run this query yet")
+    from logctl.sql.flink.connection import FlinkConnection
+    from logctl.sql.flink.queries import insert_program
+
+    insert_program(plan, {}, FlinkConnection(""), "")
 
 
 def required_partitions(plan: QueryPlan) -> int | None:
@@ -49,26 +57,135 @@ def required_partitions(plan: QueryPlan) -> int | None:
 
 
 def submit_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> FlinkJob:
-    """Start the query's job, unless it runs, and wait until it runs. The sink's topic must exist."""
-    raise UsageError("Flink cannot run this query yet")
+    """Start the query's job, unless it runs, and wait for its first checkpoint. The sink's topic must exist. A job that
+    fails before that is stopped."""
+    from logctl.admin.sql.flink_inputs import flink_connection
+    from logctl.sql.flink.queries import insert_program
+
+    job = list_jobs(cluster, deadline).get(query.id)
+    deadline.extend(max(0.0, _PLANNING_S - deadline.left_s))
+    if job is None or job.has_ended:
+        gateway, plan = gateway_of(cluster, deadline), plan_of(query)
+        connection = flink_connection(cluster, gateway.url)
+        program = insert_program(plan, _readings(cluster, query, deadline), connection, query.group_id)
+        settings = {**program.settings, "pipeline.name": _JOB_PREFIX + query.id + _name_suffix(cluster, deadline)}
+        with FlinkSession(gateway, settings, deadline, connection.secrets()) as session:
+            for statement in (*program.definitions, program.statement):
+                session.execute(statement, deadline)
+    return _await_start(cluster, query, deadline)
+
+
+def _readings(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> dict[str, TopicReading]:
+    from logctl.admin.sql.flink_inputs import sampled_reading, topic_ranges
+
+    readings = {}
+    for topic in query.input_topics:
+        held = topic_ranges(cluster, topic, deadline)
+        starts = {number: query.start_offset(topic, number) for _, number in held}
+        if gone := [number for (_, number), span in held.items() if starts[number] < span.first]:
+            raise OperationFailed(
+                f"partition {gone[0]} of {topic} no longer holds offset {starts[gone[0]]}, where {query.id} starts",
+                "terminate the query, and create it again",
+            )
+        reading = sampled_reading(cluster, held, deadline)
+        readings[topic] = reading._replace(start_offsets=starts, group_id=query.group_id)
+    return readings
+
+
+def _await_start(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> FlinkJob:
+    """Flink calls a job RUNNING before it has a slot or a connection, and restarts a failing job forever. The sink
+    takes its second transactional id when the first checkpoint has passed through all operators."""
+    with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session:
+        while True:
+            job = _jobs(session, cluster, deadline).get(query.id)
+            if job is not None and job.state == "RUNNING" and _has_checkpoint(cluster, query, deadline):
+                return job
+            has_failed = job is not None and (job.has_ended or job.state in ("RESTARTING", "FAILING"))
+            if has_failed or deadline.left_s < 10 * _POLL_S:
+                break
+            deadline.pause(_POLL_S)
+    deadline.renew()
+    stop_query(cluster, query, deadline)
+    if has_failed:
+        raise OperationFailed(f"the Flink job of query {query.id} failed while it was starting", _LOG_HINT)
+    raise OperationFailed(
+        f"the Flink job of query {query.id} did not start in time, and was stopped",
+        f"check that Flink has a free task slot and reaches the brokers; {_LOG_HINT}",
+    )
+
+
+def _has_checkpoint(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> bool:
+    return f"{query.group_id}-0-1" in _transactional_ids(cluster, query, (), deadline)
+
+
+def _transactional_ids(
+    cluster: Cluster, query: QueryDefinition, states: tuple[str, ...], deadline: Deadline
+) -> list[str]:
+    from logctl.admin.transactions.states import Wanted, list_transactions
+
+    found = list_transactions(cluster, Wanted(states), deadline)
+    for failure in found.failures.values():
+        raise failure
+    ids = (transaction.transactional_id for transaction in found.transactions)
+    return [name for name in ids if name.startswith(f"{query.group_id}-")]
 
 
 def list_jobs(cluster: Cluster, deadline: Deadline) -> dict[str, FlinkJob]:
     """The latest job of each of this cluster's queries that Flink knows, by query id. Raises NoService."""
-    with FlinkSession(gateway_of(cluster, deadline), {}, deadline):
-        return {}
+    with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session:
+        return _jobs(session, cluster, deadline)
+
+
+def _jobs(session: FlinkSession, cluster: Cluster, deadline: Deadline) -> dict[str, FlinkJob]:
+    suffix, jobs = _name_suffix(cluster, deadline), {}
+    rows = session.execute("SHOW JOBS", deadline)
+    if any(len(row) != 4 or not all(isinstance(field, str) for field in row) for row in rows):
+        raise session.not_a_gateway()
+    for job_id, name, state, _ in sorted(rows, key=lambda row: (row[2] not in _ENDED, row[3])):
+        if name.startswith(_JOB_PREFIX) and name.endswith(suffix) and job_id.isalnum():
+            query_id = name.removeprefix(_JOB_PREFIX).removesuffix(suffix)
+            jobs[query_id] = FlinkJob(job_id, query_id, state)
+    return jobs
+
+
+def _name_suffix(cluster: Cluster, deadline: Deadline) -> str:
+    return f" of cluster {cluster.cluster_id or cluster.refresh(deadline).cluster_id}"
 
 
 def stop_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> None:
-    """Stop the query's job, if it runs, and wait for its end."""
-    raise UsageError("Flink cannot stop this query yet")
+    """Stop the query's job, if it runs, wait for its end, and abort the transactions that it has left open."""
+    with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session:
+        stopped: set[str] = set()
+        while (job := _jobs(session, cluster, deadline).get(query.id)) is not None and not job.has_ended:
+            if job.id not in stopped:
+                stopped.add(job.id)
+                session.execute(f"STOP JOB '{job.id}'", deadline)
+            if deadline.left_s < 2 * _POLL_S:
+                raise DeadlineExceeded(
+                    f"the Flink job of query {query.id} is still {job.state}", "see `logctl query list` for the outcome"
+                )
+            deadline.pause(_POLL_S)
+    _abort_transactions(cluster, query, deadline)
+
+
+def _abort_transactions(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> None:
+    """An open transaction would hold back the readers of the sink until its timeout."""
+    from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
+    from logctl.sql.flink.sinks import TRANSACTION_TIMEOUT_MS
+
+    for name in _transactional_ids(cluster, query, ("Ongoing",), deadline):
+        TransactionRequests(cluster, name).init_producer_id(TRANSACTION_TIMEOUT_MS, NO_IDENTITY, deadline)
 
 
 def push_query(session: Session, plan: QueryPlan, options: SqlOptions, limit: int | None = None) -> SqlAnswer:
     """SELECT ... EMIT CHANGES or FINAL, as a job that ends with the answer."""
-    raise UsageError("Flink cannot run this query yet")
+    from logctl.admin.sql.flink_answers import push_answer
+
+    return push_answer(session, plan, options, limit)
 
 
 def ask(session: Session, text: str, options: SqlOptions, declared: Callable[[str], SqlRelation | None]) -> SqlAnswer:
     """As `question.ask`, as a batch job."""
-    raise UsageError("Flink cannot answer questions yet")
+    from logctl.admin.sql.flink_answers import question_answer
+
+    return question_answer(session, text, options, declared)
