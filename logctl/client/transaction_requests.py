@@ -104,13 +104,20 @@ class TransactionRequests:
         self._ask(AddOffsetsToTxnRequest(self._id, *identity, group_id), None, deadline, subject=f"group {group_id}")
 
     def commit_offsets(
-        self, identity: Identity, group: GroupMetadata, offsets: Mapping[TopicPartition, int], deadline: Deadline
+        self,
+        identity: Identity,
+        group: GroupMetadata,
+        offsets: Mapping[TopicPartition, int],
+        deadline: Deadline,
+        metadata: Mapping[TopicPartition, str] | None = None,
     ) -> None:
+        texts = metadata or {}
         topics = [
             TxnOffsetCommitRequestTopic(
                 name=topic,
                 partitions=[
-                    TxnOffsetCommitRequestPartition(number, offsets[topic, number], -1, "") for number in numbers
+                    TxnOffsetCommitRequestPartition(number, offsets[topic, number], -1, texts.get((topic, number), ""))
+                    for number in numbers
                 ],
             )
             for topic, numbers in by_topic(offsets).items()

@@ -156,15 +156,20 @@ class TransactionalProducer:
         self._requests.in_doubt = False
         self.state = TransactionPhase.OPEN
 
-    def send_offsets(self, group: GroupMetadata, offsets: Mapping[TopicPartition, int]) -> None:
-        """Commit the next offsets to read with the transaction."""
+    def send_offsets(
+        self,
+        group: GroupMetadata,
+        offsets: Mapping[TopicPartition, int],
+        metadata: Mapping[TopicPartition, str] | None = None,
+    ) -> None:
+        """Commit the next offsets to read with the transaction. `metadata`: a text to store with an offset."""
         self._expect(TransactionPhase.OPEN)
         if not offsets:
             return
         with self._writing() as deadline:
             if not self.uses_version_2:
                 self._requests.add_group(self.identity, group.group_id, deadline)
-            self._requests.commit_offsets(self.identity, group, offsets, deadline)
+            self._requests.commit_offsets(self.identity, group, offsets, deadline, metadata)
 
     def flush(self) -> None:
         """Wait until the records of all topics are acknowledged."""
