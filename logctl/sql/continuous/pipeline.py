@@ -59,6 +59,8 @@ class QueryPipeline:
         self._timed_topics = {item.side: item.relation.topic for item in timed}
         self._output = StepOutput(tables, plan, schemas)
         self._join = _join_stage(tables, plan, self._inputs)
+        self.joined_rows: str | None = None
+        """The table or subquery with the rows that the last step has joined, until the next step."""
         self._result: GroupAggregation | RowProjection
         if plan.group_by or plan.aggregates:
             order_type = ORDER_TYPE if self._join is None else self._join.order_type
@@ -119,7 +121,7 @@ class QueryPipeline:
         return sum(state.count() for state in states)
 
     def _run_stages(self, has_rows: Sequence[bool], time: EventTime, reached_ms: int) -> None:
-        self._output.count = 0
+        self._output.count, self.joined_rows = 0, None
         previous_ms = time.watermark_ms
         has_risen = reached_ms > previous_ms
         if not has_risen and not any(has_rows):
@@ -129,7 +131,7 @@ class QueryPipeline:
         if self._join is None:
             rows, delay_ms = self._inputs[0].table if has_rows[0] else None, 0
         else:
-            rows = self._join.step(has_rows[0], has_rows[1], reached_ms if has_risen else None)
+            rows = self.joined_rows = self._join.step(has_rows[0], has_rows[1], reached_ms if has_risen else None)
             delay_ms = self._join.delay_ms
         self._result.step(rows, previous_ms - delay_ms, time.watermark_ms - delay_ms)
 
