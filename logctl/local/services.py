@@ -28,7 +28,7 @@ from logctl import folders
 from logctl.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
 from logctl.local.local_nodes import lock_holder, take_lock, write_private
 
-DEFAULT_IDENTITIES: Final = {"registry": "_schemas", "connect": "logctl-connect", "flink": "flink"}
+DEFAULT_IDENTITIES: Final = {"registry": "_schemas", "connect": "logctl-connect", "flink": "flink", "sql": "sql"}
 _DESCRIPTION: Final = "service.json"
 _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _POLL_S: Final = 0.02

@@ -1,4 +1,4 @@
-"""Topics that hold the state of a schema registry or a Connect cluster, and what a change to such a topic loses.
+"""Topics that hold the state of a schema registry, Connect or SQL, and what a change to such a topic loses.
 
 Brokers do not mark these topics as internal. They are recognised by their customary names, and by the descriptions of
 the services that have run on this machine.
@@ -42,6 +42,21 @@ _CONTENTS: Final = {
         "the states and active topics of connectors are lost until they are reported again",
         "keys move to other partitions, so workers may report outdated states",
     ),
+    "sql definitions": ServiceContent(
+        "the streams, tables and continuous queries of SQL",
+        "the definitions are lost, and the SQL service terminates the continuous queries",
+        "SQL needs exactly one partition, and will not read the definitions again",
+    ),
+    "sql status": ServiceContent(
+        "the states of SQL's continuous queries",
+        "the states and counters of the queries are lost until the SQL service reports them again",
+        "the SQL service needs exactly one partition, and will not start again",
+    ),
+}
+_BY_NAME: Final = {
+    "_schemas": "schemas",
+    "_logctl_sql_definitions": "sql definitions",
+    "_logctl_sql_status": "sql status",
 }
 _OF_CONNECT: Final = re.compile(r"(?:.*[-_.])?connect(?:[-_.].*)?[-_.](config|offset|status)(?:s|es)?")
 _POLICY: Final = "cleanup.policy"
@@ -57,7 +72,7 @@ def local_service_topics(cluster_id: str | None) -> dict[str, str]:
 def service_content(topic: str, local: Mapping[str, str]) -> ServiceContent | None:
     """None for an ordinary topic. `local`: from `local_service_topics`. Pure."""
     match = _OF_CONNECT.fullmatch(topic)
-    return _CONTENTS.get(local.get(topic) or (match[1] if match else "schemas" if topic == "_schemas" else ""))
+    return _CONTENTS.get(local.get(topic) or (match[1] if match else _BY_NAME.get(topic, "")))
 
 
 def service_impact(plan: Plan, cluster_id: str | None) -> list[str]:

@@ -24,8 +24,8 @@ from logctl.local import local_nodes
 if TYPE_CHECKING:
     from logctl.local.services import LocalService
 
-DEFAULT_PORTS: Final = {"registry": 8081, "connect": 8083, "flink": 8085}
-"""The services that --with can name, in the order of their start."""
+DEFAULT_PORTS: Final = {"registry": 8081, "connect": 8083, "flink": 8085, "sql": 0}
+"""The services that --with can name, in the order of their start. The SQL service does not listen."""
 _STOP_S: Final = 60.0
 _POLL_S: Final = 0.2
 
@@ -75,7 +75,10 @@ def parse_services(text: str) -> Wanted:
         if kind not in DEFAULT_PORTS:
             raise UsageError(f"--with: {kind!r} is not a service", f"choose from {', '.join(DEFAULT_PORTS)}, or none")
         if kind in wanted:
-            raise UsageError(f"--with names {kind} twice", f"start more instances with `logctl {kind} run --port PORT`")
+            command = f"logctl {kind} run{' --port PORT' if DEFAULT_PORTS[kind] else ''}"
+            raise UsageError(f"--with names {kind} twice", f"start more instances with `{command}`")
+        if colon and not DEFAULT_PORTS[kind]:
+            raise UsageError(f"--with: the service {kind} has no port", f"write {kind} without a port")
         if colon and not (port.isascii() and port.isdecimal() and len(port) <= 5 and int(port) <= 65535):
             raise UsageError(f"--with: {port!r} is not a port", f"write it like {kind}:{DEFAULT_PORTS[kind]}")
         wanted[kind] = int(port) if colon else None
@@ -105,6 +108,10 @@ def _prepare(wanted: Wanted) -> None:
         from logctl.services.connect import KAFKA_VERSION
 
         jars_of(KAFKA_VERSION)
+    if "sql" in wanted:
+        from logctl.sql.packages import require_sql_packages
+
+        require_sql_packages()
     if "flink" in wanted:
         from logctl.cli.local.engine import flink_with_progress
 
@@ -125,15 +132,16 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
         if port is None:
             port = 0 if free_ports or not _is_free(DEFAULT_PORTS[kind]) else DEFAULT_PORTS[kind]
         _forget_ended(folder, [kind])
+        options = ["--state-dir", str(folder.resolve() / "sql")] if kind == "sql" else ["--port", str(port)]
         try:
-            service = start_in_background([kind, "run", "--port", str(port), *cluster], wait_s, data=folder.resolve())
+            service = start_in_background([kind, "run", *options, *cluster], wait_s, data=folder.resolve())
         except LogctlError as error:
             if "--port" in error.hint:  # for `up`, that is the port of the node
                 choice = ",".join(f"{kind}:PORT" if name == kind else _text({name: wanted[name]}) for name in wanted)
                 error.hint = f"choose another port with `--with {choice}`"
             _record_failed_start(folder, kind, error)
             raise
-        if is_secured(folder):
+        if is_secured(folder) and service.url:
             warn(f"service {service.name} acts as the user admin, and needs no login from users of this machine")
     local_nodes.replace_file(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
 

@@ -128,7 +128,7 @@ With = Annotated[
     typer.Option(
         "--with",
         metavar="SERVICE[:PORT],...",
-        help="Also run these services for the nodes: registry, connect, flink; or none. Default: as at the last start.",
+        help="Also run these services: registry, connect, sql, flink; or none. Default: as at the last start.",
     ),
 ]
 

@@ -282,7 +282,8 @@ def with_flags(
     noun = name.partition(" ")[0] or command.__module__.removeprefix("logctl.cli.").partition(".")[0]
     if "bootstrap" in flags:
         offered = [flag for flag, users in _SERVICE_USERS.items() if name in users or noun in users]
-        flags = flags | {flag: _SERVICE_FLAGS[flag] for flag in offered}
+        is_service = "systemd_unit" in flags  # the SQL service runs no query of Flink
+        flags = flags | {flag: _SERVICE_FLAGS[flag] for flag in offered if flag != "flink_url" or not is_service}
     own = list(inspect.signature(command).parameters.values())[1:]
     # Typer asks for evaluated annotations; those of the session and of the answer exist for type checkers alone.
     annotations = {

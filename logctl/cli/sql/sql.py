@@ -10,6 +10,7 @@ import typer
 from typer.core import TyperGroup
 
 from logctl.cli.shell.command import StatementOptions, answering
+from logctl.cli.sql.run import run_command
 from logctl.errors import UsageError
 
 if TYPE_CHECKING:
@@ -194,4 +195,5 @@ class _SqlGroup(TyperGroup):
 def register(app: typer.Typer) -> None:
     group = typer.Typer(cls=_SqlGroup, rich_markup_mode=None, subcommand_metavar="| run [OPTIONS]")
     group.callback(invoke_without_command=True)(sql_command)
+    group.command("run")(run_command)
     app.add_typer(group, name="sql")

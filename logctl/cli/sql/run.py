@@ -1,0 +1,107 @@
+"""logctl sql run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Final
+
+import typer
+
+from logctl.amounts import size_bytes
+from logctl.cli.service.run_command import ServiceCall, service_command
+from logctl.durations import parse_timeout_s
+from logctl.errors import Declined, UsageError
+
+if TYPE_CHECKING:
+    from logctl.services.runtime import Service, ServiceMain
+    from logctl.sql.schemas import SqlSchemas
+
+_MAX_SESSION_TIMEOUT_S: Final = 1800
+_MIN_MEMORY_BYTES: Final = 64 << 20
+_MAX_MEMORY_BYTES: Final = 1 << 50
+_REGISTRY_TIMEOUT_S: Final = 15.0
+
+_StateDir = Annotated[
+    str | None,
+    typer.Option("--state-dir", metavar="DIR", help="Folder for the local state. Default: ~/.local/state/logctl/sql."),
+]
+_Memory = Annotated[str, typer.Option("--memory", metavar="SIZE", help="Memory limit of each query's database.")]
+_SessionTimeout = Annotated[
+    str, typer.Option("--session-timeout", metavar="DURATION", help="Time after which a silent instance is replaced.")
+]
+_IdleAfter = Annotated[
+    str,
+    typer.Option(
+        "--idle-after",
+        metavar="DURATION",
+        help="Time without new records after which a partition no longer keeps windows open.",
+    ),
+]
+
+
+@service_command("sql")
+def run_command(
+    call: ServiceCall,
+    state_dir: _StateDir = None,
+    memory: _Memory = "256MiB",
+    idle_after: _IdleAfter = "3s",
+    session_timeout: _SessionTimeout = "10s",
+) -> ServiceMain:
+    """Run the cluster's continuous queries, and write their results exactly once.
+
+    The service follows the queries that `logctl sql` defines. Of several instances one is elected to run them, and
+    the others stand by.
+
+    \b
+    Examples:
+      logctl sql run --detach
+      logctl sql run -C prod --state-dir /var/lib/logctl-sql --memory 2GiB
+    """
+    from logctl import folders
+    from logctl.admin.contexts.service_kinds import REGISTRY
+    from logctl.admin.contexts.services import service_settings
+    from logctl.sql.packages import require_sql_packages
+
+    require_sql_packages()
+    memory_bytes = size_bytes(memory)
+    if memory_bytes is None or not _MIN_MEMORY_BYTES <= memory_bytes <= _MAX_MEMORY_BYTES:
+        raise UsageError(f"--memory must be a size of at least 64MiB, such as 2GiB, not {memory!r}")
+    if not 1 <= (session_timeout_s := parse_timeout_s(session_timeout)) <= _MAX_SESSION_TIMEOUT_S:
+        raise UsageError("--session-timeout must be between 1s and 30m")
+    if state_dir == "":
+        raise UsageError("--state-dir must name a folder")
+    _refuse_masks(call)
+    idle_s = parse_timeout_s(idle_after)
+    folder = folders.state_home() / "sql" if state_dir is None else Path(state_dir).absolute()
+    service_settings(REGISTRY, call.target, call.approach)  # refuses an invalid URL
+
+    def main(service: Service) -> None:
+        from logctl.services.sql.inputs import StepLimits
+        from logctl.services.sql.supervisor import SqlServiceSettings, serve
+        from logctl.services.sql.worker import QuerySettings
+
+        queries = QuerySettings(lambda: _schemas(call), int(memory_bytes), StepLimits(idle_s=idle_s))
+        serve(service, SqlServiceSettings(folder, session_timeout_s, queries))
+
+    return main
+
+
+def _refuse_masks(call: ServiceCall) -> None:
+    from logctl.admin.contexts.record_settings import record_settings
+
+    if record_settings(call.target, call.approach).masks:
+        raise Declined(
+            "masking rules are in force, and the SQL service copies records without masks",
+            "run the service with a context that has no masking rules",
+        )
+
+
+@contextmanager
+def _schemas(call: ServiceCall) -> Iterator[SqlSchemas]:
+    from logctl.admin.contexts.session import session_with
+    from logctl.admin.sql.registry_schemas import registry_schemas
+
+    with session_with(call.approach, call.target, _REGISTRY_TIMEOUT_S) as session:
+        yield registry_schemas(session)

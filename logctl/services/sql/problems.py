@@ -1,0 +1,82 @@
+"""Why a query does not run, whether waiting can help, and what the operator should do. Pure."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final, NamedTuple
+
+import duckdb
+
+from logctl.client.chunk_reader import OffsetsGone, TopicCreatedAgain
+from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
+from logctl.errors import AccessDenied, LogctlError, OperationFailed
+from logctl.sql.definitions import QueryDefinition
+
+GRANT_ADVICE: Final = "add the right with `logctl acl grant`"
+_RETRIED: Final = "the service keeps trying"
+
+
+class QueryFailed(OperationFailed):
+    """The query cannot go on with exact results. Without a hint, the advice is to start it anew."""
+
+
+class QueryProblem(NamedTuple):
+    """`is_final`: trying again cannot help."""
+
+    text: str
+    advice: str
+    is_final: bool = False
+
+
+def problem_of(error: Exception, query: QueryDefinition, folder: Path) -> QueryProblem:
+    if isinstance(error, TransactionAbortable):
+        error = error.cause
+    if isinstance(error, QueryFailed):
+        return QueryProblem(error.message, error.hint or restart_advice(query), is_final=True)
+    if isinstance(error, OffsetsGone | TopicCreatedAgain):
+        return QueryProblem(error.message, restart_advice(query), is_final=True)
+    if isinstance(error, LogctlError):
+        return _cluster_problem(error, query)
+    first_line = str(error).partition("\n")[0]
+    if is_out_of_memory(error):
+        advice = "start the service with a larger --memory; the query then continues where it has stopped"
+        return QueryProblem(f"a step needs more memory than the query may use: {first_line}", advice, is_final=True)
+    if isinstance(error, OSError | duckdb.IOException | duckdb.FatalException | duckdb.TransactionException):
+        advice = f"check the disk and its free space; {_RETRIED}. If {folder} is damaged, delete it for a rebuild"
+        return QueryProblem(f"the local state cannot be used: {first_line}", advice)
+    advice = f"see `logctl service logs`; to try again, pause and resume query {query.id}"
+    return QueryProblem(f"a step has failed: {type(error).__name__}: {first_line}", advice, is_final=True)
+
+
+def is_out_of_memory(error: Exception) -> bool:
+    """A commit that runs out of memory is a TransactionException."""
+    is_in_commit = isinstance(error, duckdb.TransactionException) and "failed to pin block" in str(error)
+    return is_in_commit or isinstance(error, duckdb.OutOfMemoryException | MemoryError)
+
+
+def restart_advice(query: QueryDefinition) -> str:
+    return f"start with empty state: `logctl query restart {query.id} --from earliest`, or committed or latest"
+
+
+def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:
+    sink = query.sink.topic
+    rights = {
+        "TOPIC_AUTHORIZATION_FAILED": f"Read on topic {' and '.join(query.input_topics)}, and Write on topic {sink}",
+        "GROUP_AUTHORIZATION_FAILED": f"Read on group {query.group_id}",
+        "TRANSACTIONAL_ID_AUTHORIZATION_FAILED": f"Write on transactional id {query.group_id}",
+    }
+    if isinstance(error, AccessDenied) and error.kafka_name in rights:
+        return QueryProblem(f"the service's login needs {rights[error.kafka_name]}: {error.message}", GRANT_ADVICE)
+    if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
+        return QueryProblem(
+            f"a result is larger than topic {sink} accepts",
+            f"raise the limit with `logctl topic alter {sink} --config max.message.bytes=BYTES`; no result is lost",
+        )
+    if error.kafka_name in ("INVALID_RECORD", "INVALID_TIMESTAMP"):
+        return QueryProblem(
+            f"topic {sink} refuses a result: {error.message}",
+            f"change the topic's cleanup.policy or its limits for timestamps with `logctl topic alter {sink}`",
+        )
+    if isinstance(error, ProducerFenced):
+        return QueryProblem(error.message, "the elected instance continues from the last commit")
+    return QueryProblem(error.message, error.hint or f"run `logctl cluster health`; {_RETRIED}")

@@ -1,0 +1,110 @@
+"""Rebuilds a query's state from its input topics, up to a committed checkpoint, and proves that it is the same."""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import closing
+from typing import NamedTuple
+
+import duckdb
+
+from logctl.client.chunk_reader import ChunkReader
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, ranges
+from logctl.client.routing import Cluster
+from logctl.errors import Cancelled
+from logctl.services.sql.checkpoint import QueryCheckpoint
+from logctl.services.sql.commits import TIMEOUT_S
+from logctl.services.sql.inputs import count_records, gather, joined_table_topic
+from logctl.services.sql.problems import QueryFailed
+from logctl.services.sql.replay_marks import replayed_topics
+from logctl.sql.continuous.event_time import NO_TIME
+from logctl.sql.continuous.pipeline import QueryPipeline
+from logctl.sql.continuous.plan import QueryPlan
+from logctl.sql.continuous.replay import StateFingerprints
+
+ReplaySpans = dict[TopicPartition, tuple[int, int]]
+
+
+class QueryEngineParts(NamedTuple):
+    plan: QueryPlan
+    database: duckdb.DuckDBPyConnection
+    pipeline: QueryPipeline
+    fingerprints: StateFingerprints
+
+
+def _impossible(reason: str) -> QueryFailed:
+    return QueryFailed(f"the local state is missing or outdated, and cannot be rebuilt exactly: {reason}")
+
+
+def replay_spans(cluster: Cluster, plan: QueryPlan, checkpoint: QueryCheckpoint, deadline: Deadline) -> ReplaySpans:
+    """Raises QueryFailed. A table may have lost its first records: the fingerprint decides whether they mattered."""
+    held, streams, spans = ranges(cluster, checkpoint.partitions, False, deadline), replayed_topics(plan, "STREAM"), {}
+    for (topic, number), progress in checkpoint.partitions.items():
+        first, end = held[topic, number]
+        if end < progress.offset:
+            raise _impossible(f"partition {number} of {topic} has lost the offsets {end} to {progress.offset - 1}")
+        if topic in streams and progress.replay_records and first > progress.replay_offset:
+            raise _impossible(
+                f"the state depends on partition {number} of {topic} from offset {progress.replay_offset}, and "
+                f"retention or a trim has deleted the records before offset {first}"
+            )
+        if progress.replay_records and first < progress.offset:
+            spans[topic, number] = max(first, progress.replay_offset), progress.offset
+    return spans
+
+
+def replay(
+    cluster: Cluster,
+    parts: QueryEngineParts,
+    checkpoint: QueryCheckpoint,
+    spans: ReplaySpans,
+    step_bytes: int,
+    lifetime: Deadline,
+) -> None:
+    """Fill an empty database. Raises QueryFailed if the state is not the checkpoint's, and Cancelled."""
+    plan, database, pipeline, fingerprints = parts
+    table = joined_table_topic(plan)
+    limit_ms = NO_TIME if checkpoint.watermark_ms is None else checkpoint.watermark_ms
+    counts: Counter[TopicPartition] = Counter()
+    with closing(ChunkReader(cluster, spans, timeout_s=TIMEOUT_S, fetch_bytes=min(step_bytes, 8 << 20))) as reader:
+        unfinished = set(spans)
+        while unfinished:
+            if lifetime.cancelled:
+                raise Cancelled("the rebuild was stopped")
+            (reader.pause if any(topic == table for topic, _ in unfinished) else reader.resume)(plan.source.topic)
+            chunks = gather(reader, step_bytes)
+            counts += count_records(chunks)
+            unfinished = {partition for partition, (_, end) in spans.items() if reader.positions[partition] < end}
+            database.begin()
+            idle = checkpoint.partitions.keys() - unfinished
+            pipeline.step(chunks, checkpoint.partitions, idle, watermark_limit_ms=limit_ms)
+            fingerprints.add(pipeline.joined_rows)
+            database.commit()
+    database.begin()
+    pipeline.restore_watermark(checkpoint.watermark_ms)
+    fingerprints.add(pipeline.joined_rows)
+    database.commit()
+    _check(parts, checkpoint, counts)
+
+
+def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter[TopicPartition]) -> None:
+    streams = replayed_topics(parts.plan, "STREAM")
+    for (topic, number), progress in checkpoint.partitions.items():
+        if topic in streams and counts[topic, number] != progress.replay_records:
+            raise _impossible(
+                f"the state depends on {progress.replay_records:,} records of partition {number} of {topic}, and "
+                f"compaction has left {counts[topic, number]:,}"
+            )
+    found, wanted = parts.fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
+    if found.table_rows != wanted.table_rows:
+        [topic] = replayed_topics(parts.plan, "TABLE")
+        raise _impossible(
+            f"the state had {wanted.table_rows:,} rows of topic {topic}, and compaction or retention has left "
+            f"{found.table_rows:,} before the query's offsets"
+        )
+    if found != wanted:
+        raise _impossible(
+            "the join now gives other rows than it did, because records arrived after their partners had been joined, "
+            "or because compaction has removed earlier versions of the table's rows"
+        )
