@@ -26,7 +26,7 @@ from logctl.errors import OperationFailed, UsageError
 from logctl.sql.continuous.limits import check_plan as check_step_limits
 from logctl.sql.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.sql.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, plan_of
-from logctl.sql.formats.rules import check_formats
+from logctl.sql.formats.rules import check_formats, check_writable
 from logctl.sql.ksql.planning import declared_relation, plan_query
 from logctl.sql.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
 
@@ -190,7 +190,7 @@ class _DefinitionDraft:
             check_plan(plan)
         else:
             check_step_limits(plan)
-        check_formats(plan.sink)
+        check_writable(plan.sink)
         return plan
 
     def _same_query(self, plan: QueryPlan, options: SqlOptions, *, is_insert: bool) -> QueryDefinition | None:

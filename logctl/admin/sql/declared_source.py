@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import duckdb
 
-from logctl.admin.sql.question_reads import QuestionReads, RecordParts, TopicSpans
+from logctl.admin.records.masks import MASK
+from logctl.admin.sql.pull import chunks_with_keys, wanted_keys
+from logctl.admin.sql.question_reads import MaskedChunk, QuestionReads, RecordParts, TopicSpans
 from logctl.admin.sql.topic_source import SourcePlan, columns_hint, offset_count, unreadable_failure, unreadable_notice
 from logctl.sql.arrow import ChunkTable, query_arrays
 from logctl.sql.continuous.plan import SqlRelation
@@ -38,17 +42,21 @@ class DeclaredSource:
         self._relation = relation
         self._topic = reads.find_topic(relation.topic, in_any_case=False)
         uses_registry = not _REGISTRY_FORMATS.isdisjoint((relation.key_format, relation.value_format))
-        self._decoder = RowDecoder(relation, reads.schemas if uses_registry else None)
+        mask = MASK if reads.has_masks else None
+        self._decoder = RowDecoder(relation, reads.schemas if uses_registry else None, mask)
         named = {name.upper() for name in syntax.names}
         self._columns = [column.name for column in relation.key_columns]
         self._columns += ["WINDOWSTART", "WINDOWEND"] if relation.window_size_ms is not None else []
         self._columns += [column.name for column in relation.value_columns]
         self._columns += [name for name in _PSEUDO_COLUMNS if name in named]
         self._spans: TopicSpans = {}
+        self._keys: set[bytes] | None = None
         self._unreadable = RecordCount()
 
     def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
         self._spans = self._reads.spans(self._topic, ReadBounds())
+        if not self._reads.has_masks:  # the condition is on the masked key
+            self._keys = wanted_keys(database, self._relation, self._table)
 
     def plan(self, stream: str) -> SourcePlan:
         self._decoder.decode(self._database, [], _DECODED)
@@ -72,10 +80,22 @@ class DeclaredSource:
     def column_list(self) -> str:
         return columns_hint(f"{self._relation.kind.lower()} {self._relation.name}", self._columns)
 
+    def _chunks(self) -> Iterator[MaskedChunk]:
+        reads = self._reads
+        if self._keys is None:
+            return reads.chunks(self._spans, RecordParts(), with_key_ids=self._relation.kind == "TABLE")
+        chunks = chunks_with_keys(
+            self._relation,
+            self._keys,
+            self._spans,
+            reads.partition_count(self._topic),
+            lambda spans: (masked.chunk for masked in reads.chunks(spans, RecordParts())),
+        )
+        return (MaskedChunk(chunk, None) for chunk in chunks)
+
     def _scan(self) -> ArrayScan:
         unreadable = self._unreadable = RecordCount()
-        is_table = self._relation.kind == "TABLE"
-        for chunk, key_ids in self._reads.chunks(self._spans, RecordParts(), with_key_ids=is_table):
+        for chunk, key_ids in self._chunks():
             unreadable.add(*self._decoder.decode(self._database, [chunk], _DECODED))
             if unreadable.count and self._reads.options.strict:
                 raise unreadable_failure(self._topic, unreadable)

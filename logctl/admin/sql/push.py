@@ -17,8 +17,9 @@ from typing import TYPE_CHECKING, Final
 import duckdb
 
 from logctl.admin.listings.cells import counted
+from logctl.admin.records.masks import MASK
 from logctl.admin.sql.answer import SqlAnswer, SqlOptions, SqlRow
-from logctl.admin.sql.masking import chunk_masker
+from logctl.admin.sql.masking import chunk_masker, masking_rules
 from logctl.admin.sql.new_queries import existing_topic, start_offsets
 from logctl.admin.sql.registry_schemas import registry_schemas
 from logctl.client.chunk_reader import ChunkReader
@@ -45,7 +46,8 @@ def push_query(session: Session, plan: QueryPlan, options: SqlOptions, limit: in
     with ExitStack() as resources:
         folder = resources.enter_context(TemporaryDirectory(prefix="logctl-sql-"))
         database = resources.enter_context(open_database(Path(folder), memory_bytes=options.memory_bytes))
-        run = _PushRun(session, plan, options, QueryPipeline(database, plan, registry_schemas(session)))
+        mask = MASK if masking_rules(session, options) else None
+        run = _PushRun(session, plan, options, QueryPipeline(database, plan, registry_schemas(session), mask))
         resources.callback(run.close)
         close = resources.pop_all().close
     return SqlAnswer(plan.sink.columns, run.batches(limit), run.notices, on_close=close, is_endless=True)

@@ -74,6 +74,10 @@ class QuestionReads:
 
         return record_view().connect(self._session.renewed()).schemas.has_registry
 
+    @property
+    def has_masks(self) -> bool:
+        return self._masked is not None
+
     def turn(self) -> None:
         """Report progress. Raises Cancelled."""
         if self._session.deadline.cancelled or (self.options.cancelled and self.options.cancelled.is_set()):

@@ -47,9 +47,11 @@ def _ask(session: Session, text: str, options: SqlOptions) -> SqlAnswer:
         from logctl.admin.sql import flink_jobs
 
         return flink_jobs.ask(session, text, options, declared_relations(session))
+    from logctl.admin.sql.pull import in_duckdb_spelling
     from logctl.admin.sql.question import ask
 
-    return ask(session, text, options, declared_relations(session))
+    declared = declared_relations(session)
+    return ask(session, in_duckdb_spelling(text, declared), options, declared)
 
 
 def _push(session: Session, statement: ksql.PushQuery, options: SqlOptions) -> SqlAnswer:

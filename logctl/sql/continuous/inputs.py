@@ -47,11 +47,13 @@ class LoadedInput(NamedTuple):
 class QueryInput:
     """`side`: "l" or "r". After `load`, the table or subquery `table` has the new rows."""
 
-    def __init__(self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas | None) -> None:
+    def __init__(
+        self, tables: StepTables, plan: QueryPlan, side: str, schemas: SqlSchemas | None, mask: str | None
+    ) -> None:
         self.side = side
         self.relation = plan.inputs["lr".index(side)]
         self._tables = tables
-        self._decoder = RowDecoder(self.relation, schemas)
+        self._decoder = RowDecoder(self.relation, schemas, mask)
         self._fields = _used_fields(plan, self.relation)
         self._key_fields = _key_fields(self.relation)
         self.row_type = _struct_type(self._fields)

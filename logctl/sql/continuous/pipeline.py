@@ -46,14 +46,18 @@ class StepResult(NamedTuple):
 
 class QueryPipeline:
     """All state is in tables of `database`, which serves this query alone. The caller begins and commits the
-    transaction of a step, and may go on with the same object after a rollback. Create the object outside of it."""
+    transaction of a step, and may go on with the same object after a rollback. Create the object outside of it.
 
-    def __init__(self, database: duckdb.DuckDBPyConnection, plan: QueryPlan, schemas: SqlSchemas | None) -> None:
+    `mask`: the text that masking rules put into the records."""
+
+    def __init__(
+        self, database: duckdb.DuckDBPyConnection, plan: QueryPlan, schemas: SqlSchemas | None, mask: str | None = None
+    ) -> None:
         check_plan(plan)
         EventTime.create_table(database)
         self._database = database
         self._tables = tables = StepTables(database)
-        self._inputs = [QueryInput(tables, plan, side, schemas) for side in "lr"[: len(plan.inputs)]]
+        self._inputs = [QueryInput(tables, plan, side, schemas, mask) for side in "lr"[: len(plan.inputs)]]
         # The table of a stream-table join does not move the watermark.
         timed = [item for item in self._inputs if item.side == "l" or item.relation.kind == "STREAM"]
         self._timed_topics = {item.side: item.relation.topic for item in timed}

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from logctl.errors import UsageError
 from logctl.sql.continuous.plan import DataFormat, SqlColumn
@@ -55,7 +56,7 @@ def with_rows(column: BinaryColumn, replaced: dict[int, bytes]) -> BinaryColumn:
     return BinaryColumn.from_list(rows)
 
 
-def _has_schema_id(payloads: BinaryColumn) -> np.ndarray[tuple[int, ...], np.dtype[np.bool_]]:
+def _has_schema_id(payloads: BinaryColumn) -> NDArray[np.bool_]:
     has_id = np.diff(payloads.bounds) >= _SCHEMA_ID_BYTES
     has_id[has_id] = payloads.data[payloads.bounds[:-1][has_id]] == 0
     return has_id

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from logctl.sql.database import quote_name
-from logctl.sql.ksql.literals import instant_ms
 from logctl.sql.ksql.script import Lexeme, lexemes
 
 _TIME_COLUMNS: Final = ("ROWTIME", "WINDOWSTART", "WINDOWEND")
@@ -30,6 +29,8 @@ def pull_query_text(text: str) -> str:
         elif lexeme.text == "->" and _reads_field(found, index):
             replacement = "."
         elif lexeme.text.startswith("'") and lexeme.kind == "string" and _is_time_operand(words, index):
+            from logctl.sql.ksql.literals import instant_ms  # loads sqlglot, which other questions do without
+
             time_ms = instant_ms(lexeme.text[1:-1])
             replacement = None if time_ms is None else f"({time_ms})"
         if replacement is not None:
