@@ -122,6 +122,7 @@ class QueryCase:
             return len(self.topics.records(topic)) == records_left
 
         wait_until(is_compacted, f"the compaction of {topic}", PATIENCE_S)
+        self.topics.admin.change("topic", topic, {"cleanup.policy": "delete"})
 
     def reset_offsets(self) -> None:
         with self.topics.cluster() as cluster:
@@ -256,6 +257,17 @@ def test_lost_offsets_are_restored_from_current_state_and_never_start_the_query_
     case.send(case.s, "a=2")
     case.run_until(2, reported_read=1)
     assert case.results() == [("a", "1"), ("a", "2")]
+
+
+def test_an_idle_query_commits_its_offsets_again(case_of, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("logctl.services.sql.commits.RENEWAL_INTERVAL_S", 0.0)
+    case = case_of(COPY)
+    with case.run() as run:
+        case.reset_offsets()
+        run.advance()
+        assert run.checkpoint.step == 0
+    with case.run("other", reported_read=1) as other:
+        assert other.checkpoint == run.checkpoint
 
 
 def test_a_query_without_state_needs_no_old_records_but_skips_no_unread_ones(case_of) -> None:
