@@ -62,9 +62,10 @@ STATEFUL = ["table_filter", "by_offset", "retraction", "emit_final", "table_join
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", STATEFUL)
-def test_state_is_found_by_index_after_rollbacks_and_restarts(name, tmp_path, monkeypatch):
+def test_state_is_found_by_index_despite_collisions_rollbacks_and_restarts(name, tmp_path, monkeypatch):
     monkeypatch.setattr(keyed_state, "SMALL_STATE_ROWS", 0)
     monkeypatch.setattr(keyed_state, "ROWS_PER_LOOKUP", 0.001)
+    monkeypatch.setattr(keyed_state, "key_hash", lambda columns: f"(hash({', '.join(columns)}) % 3)")
     events = events_of(name, seed=3, count=300)
     query = start(name, tmp_path, file=tmp_path / "state.duckdb")
     records = []

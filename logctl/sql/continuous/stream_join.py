@@ -93,14 +93,15 @@ class WindowedJoin:
             buffer = self._other(side).buffer
             partners = buffer.candidates(self._probes(side))
             if side is self._left and self._right in arrived:
-                partners = f"({partners} UNION ALL SELECT {buffer.columns} FROM {self._right.arrived} WHERE _is_open)"
+                new = f"SELECT {buffer.columns} FROM {self._right.arrived} WHERE _is_open"
+                partners = f"(FROM {partners} UNION ALL {new})"
             pairs.append(self._pairs(side, partners))
         has_pairs = self._tables.fill("step_pairs", " UNION ALL BY NAME ".join(pairs)) > 0
         for side in (self._left, self._right):
             is_matched = f"_order IN (SELECT {side.name}_order FROM step_pairs)" if side.is_outer else "false"
             if side.is_outer and has_pairs and self._other(side) in arrived:
                 wanted = f"(SELECT k, {side.name}_bucket AS _bucket FROM step_pairs)"
-                side.buffer.update(wanted, "_is_matched = true", f"NOT _is_matched AND {is_matched}")
+                side.buffer.update(wanted, f"_is_matched = _is_matched OR {is_matched}")
             if side in arrived:
                 is_kept = "_is_open" if side.is_outer else "_is_open AND k IS NOT NULL"
                 rows = f"SELECT * REPLACE ({is_matched} AS _is_matched) FROM {side.arrived}"

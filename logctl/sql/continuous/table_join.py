@@ -68,13 +68,12 @@ class TableJoin:
         as_of = f"greatest(_time_ms, _arrival_ms - {self._history_ms})"
         self._tables.fill("step_lookups", f"SELECT *, {as_of} AS _as_of_ms FROM ({keyed})")
         self._tables.count_faults("step_lookups", "_as_of_ms > _time_ms")
-        self._tables.fill("step_current", f"FROM {self._current.candidates('step_lookups')}")
-        versions = "step_current"
-        earlier = "SELECT k, min(_as_of_ms) AS _as_of_ms FROM step_lookups JOIN step_current USING (k)"
-        if self._tables.fill("step_earlier", f"{earlier} WHERE _as_of_ms < _from_ms GROUP BY k"):
-            [oldest_ms] = self._tables.row("SELECT min(_as_of_ms) FROM step_earlier")
-            history = self._history.candidates("step_earlier")
-            versions = f"(FROM step_current UNION ALL FROM {history} WHERE _expires_ms > {oldest_ms})"
+        versions = self._current.candidates("step_lookups")
+        earlier = f"SELECT k, _as_of_ms FROM step_lookups JOIN {versions} USING (k) WHERE _as_of_ms < _from_ms"
+        if self._tables.fill("step_earlier", earlier):
+            oldest_ms, newest_ms = self._tables.row("SELECT min(_as_of_ms), max(_as_of_ms) FROM step_earlier")
+            history = self._history.candidates("step_earlier", f"_expires_ms > {oldest_ms} AND _from_ms <= {newest_ms}")
+            versions = f"(FROM {versions} UNION ALL FROM {history})"
         self._tables.fill(
             "step_joined",
             f"""SELECT l, CASE WHEN NOT version._is_tombstone THEN r END AS r, _time_ms, _arrival_ms, _order,
