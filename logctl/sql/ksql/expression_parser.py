@@ -14,7 +14,7 @@ from functools import lru_cache
 from typing import Final, cast
 
 from sqlglot import exp
-from sqlglot.tokens import TokenType
+from sqlglot.tokenizer_core import TokenType
 
 from logctl.sql.ksql import type_rules
 from logctl.sql.ksql.refusals import QUESTION_HINT, refusal
@@ -90,9 +90,10 @@ class ExpressionParser(TokenCursor):
             else:
                 field = exp.Star() if self.take("*") else identifier(self.expect_name("a field name"))
                 node = exp.Dot(this=node, expression=field)
-        for words, (name, hint) in _UNSUPPORTED_SUFFIXES.items():
-            if all(self.word(ahead) == word for ahead, word in enumerate(words)):
-                self.fail(f"{name} is not supported.", hint)
+        following = (self.word(), self.word(1))
+        if unsupported := _UNSUPPORTED_SUFFIXES.get(following) or _UNSUPPORTED_SUFFIXES.get(following[:1]):
+            name, hint = unsupported
+            self.fail(f"{name} is not supported.", hint)
         return node
 
     def _literal(self) -> exp.Expression | None:

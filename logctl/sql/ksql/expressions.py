@@ -74,10 +74,20 @@ def _put(node: Any, result: SqlExpression) -> SqlExpression:
     if result.tree is not None:
         replacement = result.tree.copy()
         replacement.meta["position"] = position_of(node)
-        node = node.replace(replacement)
+        _replace(node, replacement)
+        node = replacement
     node.meta["type"] = result.type
     node.type = data_type(result.type)
     return result._replace(tree=node)
+
+
+def _replace(node: Any, replacement: exp.Expression) -> None:
+    """sqlglot's `replace` renumbers the whole list that a node is in, which takes quadratic time for a long list."""
+    if node.index is None:
+        node.replace(replacement)
+    else:
+        node.parent.args[node.arg_key][node.index] = replacement
+        replacement.parent, replacement.arg_key, replacement.index = node.parent, node.arg_key, node.index
 
 
 class _Compiler:

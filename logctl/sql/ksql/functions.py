@@ -21,6 +21,7 @@ _UNSUPPORTED_AGGREGATES: Final = frozenset(
     | {"STDDEV_SAMP", "STDDEV_SAMPLE"}
 )
 _NOT_DETERMINISTIC: Final = frozenset({"RANDOM", "UUID", "NOW", "UNIX_TIMESTAMP", "UNIX_DATE", "CURRENT_TIMESTAMP"})
+_KSQL_NAMES: Final = {"UPPER": "UCASE", "LOWER": "LCASE", "LENGTH": "LEN", "STRFTIME": "FORMAT_TIMESTAMP"}
 _EARTH_RADIUS: Final = {"KM": 6371, "KILOMETER": 6371, "KILOMETRE": 6371, "MI": 3959, "MILE": 3959}
 _DOUBLE_FUNCTIONS: Final = (
     *("SQRT", "CBRT", "EXP", "LN", "DEGREES", "RADIANS"),
@@ -43,7 +44,7 @@ def call_function(
     if name in ("WINDOWSTART", "WINDOWEND"):
         raise refusal(node, f"{name} is a column, not a function.", "Leave out the parentheses.")
     if name not in FUNCTIONS:
-        hint = name_hint(name, [*FUNCTIONS, *AGGREGATES], "functions")
+        hint = name_hint(_KSQL_NAMES.get(name, name), [*FUNCTIONS, *AGGREGATES], "functions")
         hint = hint if hint.endswith("?") else "docs/ksql.md lists the functions."
         raise refusal(node, f"The function {name} is not supported.", hint)
     arguments = compile_all(node.expressions)

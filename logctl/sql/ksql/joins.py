@@ -45,7 +45,7 @@ def plan_join(clause: JoinClause, left: NamedInput, right: NamedInput) -> Stream
 def join_keys(clause: JoinClause, scope: RowScope) -> tuple[list[exp.Expression], SqlExpression | None]:
     """The expressions that can be the key of the joined rows, and the value of ROWKEY if no input column can."""
     sides = _sides(clause.condition, scope)
-    columns = [side for side in sides if isinstance(side, exp.Column)]
+    columns: list[exp.Expression] = [side for side in sides if isinstance(side, exp.Column)]
     if columns and clause.kind != "FULL":
         return columns, None
     either = exp.Anonymous(this="COALESCE", expressions=[side.copy() for side in sides])

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any, Final, cast
 
-from sqlglot.tokens import TokenType
+from sqlglot.tokenizer_core import TokenType
 
 from logctl.errors import UsageError
 from logctl.sql.continuous.plan import RelationKind, SqlColumn
@@ -121,6 +121,10 @@ class _StatementParser(SelectParser):
 
     def _push_query(self) -> SqlStatement:
         select = self.expect_select()
+        if self.word(-2) != "EMIT":
+            if self.word() != "LIMIT" or self.word(2) == "EMIT":
+                self.refuse_clause()
+            self.fail_expecting("EMIT CHANGES", "WINDOW and WITHIN belong to continuous queries, which end with EMIT.")
         return PushQuery(select, self.expect_integer("a number of rows") if self.take("LIMIT") else None)
 
     def _persistent_select(self) -> SelectClauses:

@@ -42,7 +42,7 @@ def plan_query(statement: SqlStatement, relations: Mapping[str, SqlRelation]) ->
     if select.group_by:
         plan, columns, keys = _plan_groups(select, plan, rows)
     else:
-        items = select.items
+        items: Sequence[SelectItem] = select.items
         if select.partition_by:
             items, keys = _plan_partitioning(select, rows)
         columns = output_columns(items, rows, rows, has_window_columns=isinstance(statement, PushQuery))

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, NamedTuple, cast
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Final, cast
 
 from sqlglot import exp
 
@@ -20,14 +22,15 @@ PSEUDO_COLUMNS: Final = {"ROWTIME": "BIGINT", "ROWPARTITION": "INTEGER", "ROWOFF
 WINDOW_COLUMNS: Final = {"WINDOWSTART": "BIGINT", "WINDOWEND": "BIGINT"}
 
 
-class NamedInput(NamedTuple):
+@dataclass(frozen=True)
+class NamedInput:
     """`side`: `l` or `r`, as in the plan."""
 
     alias: str
     side: str
     relation: SqlRelation
 
-    @property
+    @cached_property
     def column_types(self) -> dict[str, str]:
         window = {} if self.relation.window_size_ms is None else WINDOW_COLUMNS
         return {**{column.name: column.type for column in self.relation.columns}, **window, **PSEUDO_COLUMNS}
@@ -134,6 +137,8 @@ class GroupScope:
         if self._rows.inputs[0].relation.kind == "TABLE" and name not in ("COUNT", "SUM", "AVG"):
             message = f"{name} over a table is not supported: it cannot take back a row that changes."
             raise refusal(node, message, "Over a table, use COUNT, SUM or AVG.")
+        if name.endswith("_BY_OFFSET") and arguments[1:] == [exp.true()]:  # "ignore nulls", which is the default
+            arguments = arguments[:1]
         if name == "COUNT" and (not arguments or isinstance(arguments[0], exp.Star)):
             call = AggregateCall(name, None, "BIGINT")
         elif len(arguments) != 1:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from itertools import pairwise
+from itertools import starmap
 from typing import Final, Literal, NamedTuple, cast
 
 LexemeKind = Literal["word", "string", "quoted", "backticks", "symbol", "unclosed"]
@@ -61,10 +61,15 @@ def is_complete(text: str) -> bool:
 
 
 def is_question(text: str) -> bool:
-    """Whether the statement is a SELECT without EMIT, in any of DuckDB's forms."""
+    """Whether the statement is a SELECT in any of DuckDB's forms, without EMIT or a window of KSQL."""
     words = [lexeme.text.upper() for lexeme in lexemes(text)]
-    emits = any(first == "EMIT" and second in ("CHANGES", "FINAL") for first, second in pairwise(words))
-    return bool(words) and words[0] in _QUESTION_STARTS and not emits
+    triples = zip(words, words[1:], [*words[2:], ""], strict=False)
+    return bool(words) and words[0] in _QUESTION_STARTS and not any(starmap(_is_ksql_clause, triples))
+
+
+def _is_ksql_clause(first: str, second: str, third: str) -> bool:
+    is_window = first == "WINDOW" and second in ("TUMBLING", "HOPPING", "SESSION") and third == "("
+    return is_window or (first == "EMIT" and second in ("CHANGES", "FINAL")) or (first == "WITHIN" and second.isdigit())
 
 
 def lexemes(text: str) -> Iterator[Lexeme]:

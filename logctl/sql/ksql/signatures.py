@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import lru_cache
 from typing import NamedTuple
 
 from logctl.sql.continuous.plan import SqlExpression
@@ -57,12 +58,12 @@ def _fits(kind: str, argument: SqlExpression) -> bool:
     return kind in ("ANY", "SAME") or family(argument.type) == kind
 
 
+@lru_cache(maxsize=256)
 def duckdb_refusal(query: str, value: str) -> str | None:
     """Run a query with one parameter. Return the first line of DuckDB's error, if there is one."""
     import duckdb
 
-    config: dict[str, str | bool | int | float | list[str]] = {"autoinstall_known_extensions": False, "threads": 1}
-    with duckdb.connect(config=config) as database:
+    with duckdb.connect(config={"autoinstall_known_extensions": False, "threads": 1}) as database:
         try:
             database.execute(query, [value]).fetchall()
         except duckdb.Error as error:

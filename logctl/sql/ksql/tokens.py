@@ -10,7 +10,8 @@ from typing import Final, NoReturn, TypeVar
 
 from sqlglot.errors import TokenError
 from sqlglot.parser import Parser
-from sqlglot.tokens import Token, Tokenizer, TokenType
+from sqlglot.tokenizer_core import Token, TokenType
+from sqlglot.tokens import Tokenizer
 
 from logctl.sql.ksql.refusals import refusal
 from logctl.sql.ksql.script import lexemes
@@ -98,7 +99,11 @@ class TokenCursor(Parser):
         return True
 
     def take_any(self, *choices: str) -> str | None:
-        return next((choice for choice in choices if self.take(choice)), None)
+        word = self.word()
+        if word not in choices:
+            return None
+        self._advance()
+        return word
 
     def expect(self, *words: str) -> None:
         for word in words:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Final
 
@@ -68,7 +68,8 @@ def element_type(type_: str) -> str:
     return type_[:-2] if family(type_) == "ARRAY" else _parameters(type_)[1]
 
 
-def struct_fields(type_: str) -> dict[str, str]:
+@lru_cache(maxsize=1024)
+def struct_fields(type_: str) -> Mapping[str, str]:
     fields = {}
     for parameter in _parameters(type_):
         name = next(lexemes(parameter))

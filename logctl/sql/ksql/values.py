@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
 
 from sqlglot import exp
@@ -89,7 +89,7 @@ def _list(nodes: Sequence[exp.Expression], type_: str, column: str) -> str:
     return f"[{', '.join(_value(node, type_, column) for node in nodes)}]"
 
 
-def _struct(node: exp.Struct, fields: dict[str, str], column: str) -> str:
+def _struct(node: exp.Struct, fields: Mapping[str, str], column: str) -> str:
     given: dict[str, str] = {}
     for field in node.expressions:
         name = field.this.name
