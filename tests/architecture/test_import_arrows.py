@@ -109,7 +109,7 @@ FOLDERS = {
         "records": "contexts listings schemas",
         "remote": "access changes contexts listings moves nodes topics",
         "schemas": "changes contexts listings",
-        "sql": "changes contexts groups listings records schemas topics",
+        "sql": "changes contexts groups listings records schemas topics transactions",
         "state": "access changes configs connectors contexts schemas topics",
         "streams": "changes contexts groups listings topics",
         "topics": "changes configs contexts listings",

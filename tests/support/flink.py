@@ -30,7 +30,7 @@ from logctl.errors import UsageError
 from logctl.jvm import flink_jars, jdk
 from logctl.security.http_json import JsonService
 
-QUICK_JVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:-BytecodeVerificationRemote"
+QUICK_JVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData"
 _START_S = 180.0
 
 

@@ -76,7 +76,7 @@ def _question_input(session: Session, name: str, relation: SqlRelation | None, o
         # A field of mixed types is read as its text.
         typed = tuple(column._replace(type=re.sub(r'\bJSON\b(?!")', "VARCHAR", column.type)) for column in fields)
         relation = SqlRelation("", "STREAM", name, typed)
-    return QuestionInput(relation, relation.columns, reading._replace(end_offsets=ends, is_strict=options.strict))
+    return QuestionInput(relation, reading._replace(end_offsets=ends, is_strict=options.strict))
 
 
 def _checked_connection(session: Session, options: SqlOptions) -> FlinkConnection:

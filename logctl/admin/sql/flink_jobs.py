@@ -6,15 +6,17 @@ after an interruption, and the job id in a definition is only information. Flink
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.sql.flink_gateway import FlinkSession, gateway_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed
+from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.sql.continuous.plan import QueryPlan
-from logctl.sql.definitions import QueryDefinition, plan_of
+from logctl.sql.definitions import QUERY_PREFIX, QueryDefinition, plan_of
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -24,6 +26,7 @@ if TYPE_CHECKING:
 
 _ENDED: Final = ("FINISHED", "CANCELED", "FAILED")
 _JOB_PREFIX: Final = "logctl-sql-"
+_TRANSACTIONAL_ID: Final = re.compile(r"logctl-sql-(\w+)-\d+-\d+")
 _POLL_S: Final = 0.2
 _PLANNING_S: Final = 120.0
 """The least time for Flink to plan and start a job. The first statement of a JVM takes most of it on a busy machine."""
@@ -69,6 +72,7 @@ def submit_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -
         connection = flink_connection(cluster, gateway.url)
         program = insert_program(plan, _readings(cluster, query, deadline), connection, query.group_id)
         settings = {**program.settings, "pipeline.name": _JOB_PREFIX + query.id + _name_suffix(cluster, deadline)}
+        _abort_orphaned_transactions(cluster, deadline)
         with FlinkSession(gateway, settings, deadline, connection.secrets()) as session:
             for statement in (*program.definitions, program.statement):
                 session.execute(statement, deadline)
@@ -115,19 +119,18 @@ def _await_start(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -
 
 
 def _has_checkpoint(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> bool:
-    return f"{query.group_id}-0-1" in _transactional_ids(cluster, query, (), deadline)
+    return f"{query.group_id}-0-1" in _transactional_ids(cluster, (), deadline)
 
 
-def _transactional_ids(
-    cluster: Cluster, query: QueryDefinition, states: tuple[str, ...], deadline: Deadline
-) -> list[str]:
+def _transactional_ids(cluster: Cluster, states: tuple[str, ...], deadline: Deadline) -> dict[str, str]:
+    """Those of Flink's sinks, each with the id of its query."""
     from logctl.admin.transactions.states import Wanted, list_transactions
 
     found = list_transactions(cluster, Wanted(states), deadline)
     for failure in found.failures.values():
         raise failure
-    ids = (transaction.transactional_id for transaction in found.transactions)
-    return [name for name in ids if name.startswith(f"{query.group_id}-")]
+    matches = (_TRANSACTIONAL_ID.fullmatch(transaction.transactional_id) for transaction in found.transactions)
+    return {match[0]: match[1] for match in matches if match}
 
 
 def list_jobs(cluster: Cluster, deadline: Deadline) -> dict[str, FlinkJob]:
@@ -165,15 +168,27 @@ def stop_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> 
                     f"the Flink job of query {query.id} is still {job.state}", "see `logctl query list` for the outcome"
                 )
             deadline.pause(_POLL_S)
-    _abort_transactions(cluster, query, deadline)
+    left_open = _transactional_ids(cluster, ("Ongoing",), deadline)
+    _abort(cluster, [name for name, query_id in left_open.items() if query_id == query.id], deadline)
 
 
-def _abort_transactions(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> None:
+def _abort_orphaned_transactions(cluster: Cluster, deadline: Deadline) -> None:
+    """Those of terminated queries whose job was lost with its JVM, as before `query restart`."""
+    from logctl.admin.sql.definition_store import read_definitions
+
+    if left_open := _transactional_ids(cluster, ("Ongoing",), deadline):
+        definitions = read_definitions(cluster, deadline)
+        known = {*definitions.queries, *(key.removeprefix(QUERY_PREFIX) for key in definitions.unreadable)}
+        with suppress(AccessDenied):  # another user's transaction ends with its timeout
+            _abort(cluster, [name for name, query_id in left_open.items() if query_id not in known], deadline)
+
+
+def _abort(cluster: Cluster, transactional_ids: list[str], deadline: Deadline) -> None:
     """An open transaction would hold back the readers of the sink until its timeout."""
     from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
     from logctl.sql.flink.sinks import TRANSACTION_TIMEOUT_MS
 
-    for name in _transactional_ids(cluster, query, ("Ongoing",), deadline):
+    for name in transactional_ids:
         TransactionRequests(cluster, name).init_producer_id(TRANSACTION_TIMEOUT_MS, NO_IDENTITY, deadline)
 
 

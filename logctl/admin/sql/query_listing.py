@@ -18,7 +18,7 @@ class ListedQuery(TypedDict):
     state: Annotated[
         str, "starting, rebuilding, running, waiting, pausing, paused, failed, unassigned (nothing runs it) or unknown"
     ]
-    lag: Annotated[int | None, "the offsets of its inputs that it has not read; null for Flink"]
+    lag: Annotated[int | None, "the offsets of its inputs that it has not read"]
     records_per_s: float | None
     late: Annotated[int | None, "records that came after their window's grace period"]
     unreadable: Annotated[int | None, "records that did not fit the declared format and columns"]

@@ -126,8 +126,8 @@ def described_queries(session: Session, queries: Sequence[QueryDefinition]) -> l
     conditions = query_conditions(cluster, queries, deadline)
     positions: dict[str, list[QueryPosition]] = {}
     try:
-        if of_service := [query for query in queries if query.engine == "logctl"]:
-            positions = query_positions(cluster, of_service, deadline.at_most(_PATIENCE_S))
+        if queries:
+            positions = query_positions(cluster, queries, deadline.at_most(_PATIENCE_S))
     except Cancelled:
         raise
     except LogctlError as error:

@@ -56,15 +56,16 @@ _LISTENERS: Final = {
 _LOG4J: Final = """\
 rootLogger.level = WARN
 rootLogger.appenderRef.out.ref = out
-logger.tokens.name = org.apache.flink.runtime.security.token
-logger.tokens.level = ERROR
-logger.web.name = org.apache.flink.runtime.webmonitor.WebMonitorUtils
-logger.web.level = ERROR
 appender.out.type = Console
 appender.out.name = out
 appender.out.layout.type = PatternLayout
 appender.out.layout.pattern = %p %m (%c{1})%n
 """
+_QUIET_LOGGERS: Final = (
+    "runtime.security.token", "runtime.webmonitor.WebMonitorUtils", "metrics.MetricGroup", "runtime.metrics",
+    "table.factories.WorkflowSchedulerFactoryUtil", "connector.kafka.source.KafkaSourceBuilder",
+)  # fmt: skip
+"""Their warnings come with every start, session or job."""
 
 
 class FlinkSetup(NamedTuple):
@@ -167,7 +168,11 @@ class _FlinkJvm:
 
     def _command(self) -> list[str]:
         logging, file = self._work / "log4j2.properties", self._work / "flink.properties"
-        write_private(logging, _LOG4J)
+        quiet = (
+            f"logger.quiet{number}.name = org.apache.flink.{name}\nlogger.quiet{number}.level = ERROR\n"
+            for number, name in enumerate(_QUIET_LOGGERS)
+        )
+        write_private(logging, _LOG4J + "".join(quiet))
         settings = flink_settings(self._setup, self._work)
         write_private(file, "".join(f"{name}={escaped(value)}\n" for name, value in settings.items()))
         flags = [*performance_flags(default=["-XX:+UseG1GC"]), "-XX:+ExitOnOutOfMemoryError"]

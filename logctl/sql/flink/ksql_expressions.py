@@ -78,8 +78,10 @@ class KsqlTranslator(FlinkTranslator):
         source, target, value = _type(node.this), _type(node), self.sql(node.this)
         if source == target:
             return value
-        if type_rules.is_nested(source) or (source, target) == ("TIMESTAMP", "VARCHAR"):
+        if type_rules.is_nested(source):
             raise unsupported(f"CAST from {family(source)} to {ksql_type_name(target)}")
+        if (source, target) == ("TIMESTAMP", "VARCHAR"):
+            return f"REPLACE({cast(value, target)}, ' ', 'T')"
         if source == "VARCHAR":
             if target in type_rules.INTEGER_TYPES:  # Flink would cut off a fraction
                 value = f"CASE WHEN POSITION('.' IN {value}) = 0 THEN {value} END"

@@ -28,16 +28,15 @@ from logctl.sql.flink.syntax import cast, flink_name, unsupported
 from logctl.sql.ksql import type_rules
 
 RECORD_COLUMNS: Final = {"_partition": "INTEGER", "_offset": "BIGINT", "_timestamp": "TIMESTAMP", "_key": "VARCHAR"}
-UNREAD_COLUMNS: Final = ("_value", "_headers")
+UNREAD_COLUMNS: Final = ("_value", "_headers", "_header_list")
 _PSEUDO_COLUMNS: Final = {"ROWTIME": "BIGINT", "ROWPARTITION": "INTEGER", "ROWOFFSET": "BIGINT"}
 _SETTINGS: Final = {**COMMON_SETTINGS, "execution.runtime-mode": "batch", "restart-strategy.type": "none"}
 
 
 class QuestionInput(NamedTuple):
-    """A declared stream, or a topic as a relation without a key. `columns`: those that `*` stands for."""
+    """A declared stream, or a topic as a relation without a name and without a key."""
 
     relation: SqlRelation
-    columns: Sequence[SqlColumn]
     reading: TopicReading
 
 
@@ -87,19 +86,20 @@ class FlinkQuestion:
 
     def _columns_of(self, given: QuestionInput) -> dict[str, str]:
         """With the columns that a question must name to get them."""
-        hidden = _PSEUDO_COLUMNS if given.relation.name else RECORD_COLUMNS
         named = {column.name.lower() for column in self._tree.find_all(exp.Column)}
-        if not given.relation.name and (unread := named.intersection(UNREAD_COLUMNS)):
+        columns = {column.name: column.type for column in given.relation.columns}
+        if given.relation.name:
+            return columns | {name: type_ for name, type_ in _PSEUDO_COLUMNS.items() if name.lower() in named}
+        if unread := named.intersection(UNREAD_COLUMNS):
             raise unsupported(f"the column {min(unread)}")
-        columns = {column.name: column.type for column in given.columns}
-        return columns | {name: type_ for name, type_ in hidden.items() if name.lower() in named}
+        return columns | RECORD_COLUMNS
 
     def _describe(self, inputs: Mapping[str, QuestionInput]) -> list[SqlColumn]:
         with TemporaryDirectory() as folder, open_database(Path(folder), threads=1) as database:
             try:
                 for name, given in inputs.items():
                     listed = ", ".join(f"{quote_name(n)} {type_}" for n, type_ in self._columns_of(given).items())
-                    database.execute(f"CREATE TABLE {quote_name(name)} ({listed or '_offset BIGINT'})")
+                    database.execute(f"CREATE TABLE {quote_name(name)} ({listed})")
                 described = database.sql(self._text).description
             except duckdb.Error as error:
                 raise UsageError(f"the question is not valid: {_first_line(error)}") from None
@@ -109,7 +109,6 @@ class FlinkQuestion:
         """With lower-case names, without stars and ordinals, and with types."""
         tables = {
             quote_name(name): {quote_name(column): type_ for column, type_ in self._columns_of(given).items()}
-            or {"_offset": "BIGINT"}
             for name, given in inputs.items()
         }
         try:
