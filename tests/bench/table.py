@@ -46,18 +46,19 @@ GOALS = (
 )
 
 
-def render(samples: Samples, goals: Sequence[Goal] = GOALS) -> str:
-    """A Markdown table of the goals that were measured; medians, the spread of the runs in brackets."""
-    lines = ["| load | Apache Kafka | logctl | ratio | goal | |", "| --- | --- | --- | --- | --- | --- |"]
-    return "\n".join(lines + [line for goal in goals if (line := _line(goal, samples))])
+def render(samples: Samples, goals: Sequence[Goal] = GOALS, peer: str = "apache", title: str = "Apache Kafka") -> str:
+    """A Markdown table of the goals that were measured; medians, the spread of the runs in brackets. `peer`: the name
+    of the samples to compare with; `title`: of their column."""
+    lines = [f"| load | {title} | logctl | ratio | goal | |", "| --- | --- | --- | --- | --- | --- |"]
+    return "\n".join(lines + [line for goal in goals if (line := _line(goal, samples, peer))])
 
 
-def _line(goal: Goal, samples: Samples) -> str:
+def _line(goal: Goal, samples: Samples, peer: str) -> str:
     of = samples.get(goal.quantity)
     if not of:
         return ""
-    cells = [spread(of[broker]) if broker in of else "" for broker in ("apache", "logctl")]
-    theirs, ours = (statistics.median(of[broker]) if broker in of else None for broker in ("apache", "logctl"))
+    cells = [spread(of[broker]) if broker in of else "" for broker in (peer, "logctl")]
+    theirs, ours = (statistics.median(of[broker]) if broker in of else None for broker in (peer, "logctl"))
     ratio = ours / theirs if ours is not None and theirs else None
     value = ratio if goal.ratio else ours
     wanted = f"{'at most' if goal.at_most else 'at least'} {goal.limit:g}{'x' if goal.ratio else ''}"
