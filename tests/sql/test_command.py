@@ -73,6 +73,7 @@ def sql(environment):
         (["SELECT 1", "--memory", "lots"], "--memory lots"),
         (["SELECT 1", "--memory", "1KiB"], "from 64MiB"),
         (["SELECT 1", "--allow-file", "missing.csv"], "missing.csv does not exist"),
+        (["SHOW TOPICS", "--mask", "colour"], "masking rule 'colour'"),
         (["SELECT 1", "--overwrite"], "--overwrite requires --parquet"),
         (["SELECT 1", "--parquet", "missing/out.parquet"], "the folder missing does not exist"),
         (["SELECT 1", "--parquet", "."], "regular file"),

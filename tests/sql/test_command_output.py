@@ -104,8 +104,8 @@ def test_a_failure_before_the_first_row_writes_nothing(written, form):
 
 def test_a_json_column_is_embedded_unless_that_would_lose_a_part(written):
     rows = [('{"a": 1.10}',), ('{"a": 1, "a": 2}',)]
-    text = written(Format.JSON, rows, columns=[SqlColumn("doc", "JSON")], is_endless=True).out
-    assert text.splitlines() == ['{"doc": {"a": 1.10}}', r'{"doc": "{\"a\": 1, \"a\": 2}"}']
+    text = written(Format.JSON, rows, columns=[SqlColumn("%s", "JSON")], is_endless=True).out
+    assert text.splitlines() == ['{"%s": {"a": 1.10}}', r'{"%s": "{\"a\": 1, \"a\": 2}"}']
 
 
 def test_csv_tells_null_from_empty_text_and_marks_formulas_but_not_numbers(written):

@@ -90,12 +90,12 @@ def row_document(
 ) -> dict[str, Any]:
     """A row by the names of its columns. The text of a JSON column is embedded."""
     return {
-        name: document_value(_parsed(value) if column_type == "JSON" else value, number)
+        name: document_value(parsed_json(value) if column_type == "JSON" else value, number)
         for name, column_type, value in zip(names, types, row, strict=True)
     }
 
 
-def _parsed(value: Any) -> Any:
+def parsed_json(value: Any) -> Any:
     """DuckDB accepts NaN and repeated names in JSON. Such a document stays text."""
     try:
         return exact_json.loads(value) if isinstance(value, str) else value

@@ -2,12 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Callable, Sequence
+from json.encoder import encode_basestring
+from math import isfinite
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral, neutral_json
-from logctl.admin.sql.result_values import is_number_type, json_text, row_document, unique_names, value_text
+from logctl.admin.sql.result_values import (
+    document_value,
+    is_number_type,
+    json_text,
+    parsed_json,
+    row_document,
+    unique_names,
+    value_text,
+)
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format, Layout
 from logctl.errors import LogctlError, UsageError
@@ -25,6 +36,13 @@ _WRAPPED_CELL_MAX: Final = 10_000
 """Characters. The time for wrapping grows with the square of a word's length."""
 _PADDED_CELLS_MAX: Final = 80
 """In a streamed table, a longer value does not widen its column."""
+_JSON_WRITERS: Final[dict[type, Callable[[Any], str]]] = {
+    str: encode_basestring,
+    int: str,
+    type(None): lambda value: "null",
+}
+_PLAIN_CSV_TEXT: Final = re.compile(r"""[^'=+\-@",][^",]*""")
+"""Printable ASCII text of this form needs neither quotes nor an apostrophe."""
 
 
 class ResultWriter:
@@ -64,9 +82,11 @@ class JsonResultWriter(ResultWriter):
     def __init__(self, columns: Sequence[SqlColumn], layout: Layout, is_endless: bool) -> None:
         super().__init__(columns, layout, is_endless)
         self._separator = "\n    "
+        self._template = "{" + ", ".join(f"{json_text(name).replace('%', '%%')}: %s" for name in self._names) + "}"
 
     def _write(self, rows: Rows) -> None:
-        lines = [neutral_json(json_text(row_document(self._names, self._types, row))) for row in rows]
+        columns = map(_json_texts, self._types, zip(*rows, strict=True))
+        lines = [neutral_json(self._template % texts) for texts in zip(*columns, strict=True)]
         if self._is_endless:
             output.write_data("".join(f"{line}\n" for line in lines))
             return
@@ -80,6 +100,17 @@ class JsonResultWriter(ResultWriter):
         super().finish(notices, error)
         if self._has_begun and not self._is_endless:
             output.write_data("\n  ]," + output.as_json(_ending(notices, error)).removeprefix("{"))
+
+
+def _json_texts(column_type: str, values: Sequence[Any]) -> Sequence[str]:
+    if column_type == "JSON":
+        return [json_text(document_value(parsed_json(value))) for value in values]
+    writers = _JSON_WRITERS
+    return [writers[type(value)](value) if type(value) in writers else _json_text(value) for value in values]
+
+
+def _json_text(value: Any) -> str:
+    return repr(value) if type(value) is float and isfinite(value) else json_text(document_value(value))
 
 
 class _YamlNumber(str):
@@ -119,10 +150,14 @@ class CsvResultWriter(ResultWriter):
 
     def _write(self, rows: Rows) -> None:
         titles = [self._names] if self._layout.headers and not self._has_begun else []
-        output.write_data("".join(",".join(map(_csv_cell, row)) + "\n" for row in (*titles, *rows)))
+        output.write_data("".join([",".join(map(_csv_cell, row)) + "\n" for row in (*titles, *rows)]))
 
 
 def _csv_cell(value: Any) -> str:
+    if type(value) is str and value.isascii() and value.isprintable() and _PLAIN_CSV_TEXT.fullmatch(value):
+        return value
+    if type(value) is int:
+        return str(value)
     if value is None:
         return ""
     text = neutral(value_text(value))
@@ -153,15 +188,15 @@ class TableResultWriter(ResultWriter):
         super().__init__(columns, layout, is_endless)
         self._titles = [neutral(name) for name in self._names]
         self._are_numbers = [is_number_type(type_name) for type_name in self._types]
-        self._held: list[list[str]] = []
+        self._held: list[Sequence[str]] = []
         self._held_characters = 0
         self._widths: list[int] = []
         """Empty until the first line is written."""
 
     def _write(self, rows: Rows) -> None:
-        cells = [[neutral(value_text(value)) for value in row] for row in rows]
-        self._held += cells
-        self._held_characters += sum(len(cell) for row in cells for cell in row)
+        columns = [_cells(values) for values in zip(*rows, strict=True)]
+        self._held += zip(*columns, strict=True)
+        self._held_characters += sum(sum(map(len, cells)) for cells in columns)
         is_large = len(self._held) > _FITTED_ROWS_MAX or self._held_characters > _FITTED_CHARACTERS_MAX
         if self._held and (self._widths or self._is_endless or is_large):
             self._write_held()
@@ -179,17 +214,16 @@ class TableResultWriter(ResultWriter):
         titles = [self._titles] if self._layout.headers and not self._widths else []
         rows, self._held = [*titles, *self._held], []
         self._widths = self._widths or [0] * len(self._titles)
-        lengths = [[_cell_count(cell) for cell in row] for row in rows]
-        for index, column in enumerate(zip(*lengths, strict=True)):
-            self._widths[index] = max(self._widths[index], min(max(column), _PADDED_CELLS_MAX))
-        output.write("".join(map(self._line, rows, lengths)))
+        columns = [self._padded(index, cells) for index, cells in enumerate(zip(*rows, strict=True))]
+        output.write("".join([f"{line}\n" for line in map("  ".join, zip(*columns, strict=True))]))
 
-    def _line(self, row: Sequence[str], lengths: Sequence[int]) -> str:
-        cells = [
-            " " * (width - length) + cell if is_number else cell + " " * (width - length)
-            for cell, length, width, is_number in zip(row, lengths, self._widths, self._are_numbers, strict=True)
-        ]
-        return "  ".join([*cells[:-1], cells[-1] if self._are_numbers[-1] else row[-1]]) + "\n"
+    def _padded(self, index: int, cells: Sequence[str]) -> Sequence[str]:
+        if index == len(self._titles) - 1 and not self._are_numbers[index]:
+            return cells
+        lengths = list(map(len if all(map(str.isascii, cells)) else _cell_count, cells))
+        width = self._widths[index] = max(self._widths[index], min(max(lengths), _PADDED_CELLS_MAX))
+        pad = str.rjust if self._are_numbers[index] else str.ljust
+        return [pad(cell, width + len(cell) - length) for cell, length in zip(cells, lengths, strict=True)]
 
     def _write_fitted(self, width: int) -> None:
         """Texts are wrapped. If that is not enough, columns are left out from the right."""
@@ -206,6 +240,13 @@ class TableResultWriter(ResultWriter):
             output.flush()
             names = ", ".join(reversed(table.left_out))
             output.note(f"columns not shown at a terminal width of {width}: {names}; select them, or see -o wide")
+
+
+def _cells(values: Sequence[Any]) -> Sequence[str]:
+    """One column at a time, which is several times faster than one row at a time."""
+    texts = list(map(str if set(map(type, values)) <= {str, int} else value_text, values))
+    joined = "".join(texts)
+    return texts if joined.isascii() and joined.isprintable() else list(map(neutral, texts))
 
 
 def _cell_count(text: str) -> int:

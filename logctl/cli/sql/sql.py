@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from enum import Enum
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
@@ -91,7 +92,7 @@ def sql_command(
 
     options = SqlOptions(
         strict=strict,
-        masks=tuple(masks or ()),
+        masks=_checked_masks(masks or ()),
         parquet_file=_parquet_file(parquet, overwrite),
         allowed_files=tuple(path for name in allowed_files or () for path in _allowed_paths(name)),
         engine=engine.value,
@@ -141,6 +142,14 @@ def _prompt(common: StatementOptions, options: SqlOptions) -> int:
 
         run_prompt(run, names, session.label)
     return 0
+
+
+def _checked_masks(rules: Sequence[str]) -> tuple[str, ...]:
+    if rules:
+        from logctl.admin.records.record_view import record_view
+
+        record_view(rules)
+    return tuple(rules)
 
 
 def _memory_bytes(text: str) -> int:
