@@ -88,7 +88,7 @@ FREE = {
     "PATH", "PATTERN", "PERCENT", "PLACE", "PORT", "POSITION", "PRINCIPAL", "PT", "RATE", "RECORDS", "REGEX",
     "REPLICATION_FACTOR", "RULE", "SHA", "SIZE", "STATE", "STEP", "TEMPLATE", "TEXT", "TIME", "TOKEN", "TOTAL", "URL",
     "EXPRESSION", "JSON", "X",
-    "OLD", "SOURCE", "VERSION",
+    "OLD", "SOURCE", "STATEMENT", "VERSION",
 }  # fmt: skip
 """Values that are anything at all, or that the shell completes itself."""
 

@@ -7,20 +7,22 @@ import json
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 import pytest
+from support.registry import running_registry
 from support.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
 
 from logctl.admin.catalogue.cluster import HEALTH
 from logctl.admin.changes.snapshot import Wants, observe
 from logctl.admin.runner import Answer, plan_change
-from logctl.admin.sql import definition_actions, definition_store
+from logctl.admin.sql import definition_actions, definition_store, flink_jobs
 from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.definition_rules import DefinitionEdit, apply_edit
 from logctl.admin.sql.statements import prepare
 from logctl.client.election import GroupElection
 from logctl.embedded import Node
-from logctl.errors import LogctlError
+from logctl.errors import LogctlError, OperationFailed
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.definitions import DEFINITIONS_TOPIC, plan_of
 from logctl.sql.status import ELECTION_GROUP
@@ -267,6 +269,24 @@ def test_inserted_values_are_records_of_the_topic(operator) -> None:
     ]
 
 
+def test_only_a_real_insert_registers_a_schema(operator) -> None:
+    with running_registry() as registry:
+        operator.environment["LOGCTL_REGISTRY_URL"] = registry.url
+        operator.apply(ORDERS.replace("'JSON'", "'AVRO'"))
+        operator.sql("INSERT INTO orders VALUES ('a', 1)", "--dry-run")
+        assert registry.get("/subjects") == []
+        operator.sql("INSERT INTO orders VALUES ('a', 1)")
+        operator.apply("CREATE STREAM inferred WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO')")
+        script = "SET 'auto.offset.reset' = 'earliest'; SELECT customer, amount FROM inferred EMIT CHANGES LIMIT 1"
+        assert rows(operator, script) == [["a", "1"]]
+
+
+def test_a_refused_row_is_an_error(operator) -> None:
+    operator.apply(ORDERS)
+    operator.run("topic", "alter", "orders", "--config", "max.message.bytes=100", "-y")
+    assert "MESSAGE_TOO_LARGE" in operator.sql(f"INSERT INTO orders VALUES ('{'x' * 200}', 1)", code=1).err
+
+
 def test_show_and_describe(operator) -> None:
     assert rows(operator, "SHOW STREAMS") == []
     operator.produce("orders", order("a", 1))
@@ -320,7 +340,7 @@ def test_pause_resume_and_terminate(operator) -> None:
     ended = operator.run("query", "terminate", "totals", "gone", "--if-exists", "-y", "-o", "json").json
     assert "irreversible" in operator.run("audit", "undo", ended["id"], "-y", code=1).err
     assert [query["sink"] for query in operator.listed()] == ["LARGE"]
-    assert "TOTALS" in operator.definitions().relations
+    assert "table TOTALS already exists, and no query writes to it" in operator.sql(TOTALS, code=1).err
 
 
 def test_a_stopped_query_is_restarted_under_a_new_id(operator) -> None:
@@ -366,6 +386,59 @@ def test_a_playbook_applies_statements_once_and_sees_the_queries(operator, tmp_p
     playbook.write_text(json.dumps({"name": "views", "description": "Views.", "steps": steps}))
     told = [operator.run("playbook", "run", str(playbook), "-y").out.splitlines()[-1] for _ in range(2)]
     assert told == ["changed: true", "changed: false"]
+
+
+# -- the engine flink, with a dictionary in place of Flink -------------------------------------------------------------
+
+
+@pytest.fixture
+def jobs(monkeypatch) -> dict[str, flink_jobs.FlinkJob]:
+    jobs: dict[str, flink_jobs.FlinkJob] = {}
+
+    def set_state(state: str, cluster, query, deadline) -> flink_jobs.FlinkJob:
+        jobs[query.id] = flink_jobs.FlinkJob(f"job of {query.id}", query.id, state)
+        return jobs[query.id]
+
+    monkeypatch.setattr(flink_jobs, "list_jobs", lambda cluster, deadline: jobs)
+    monkeypatch.setattr(flink_jobs, "submit_query", partial(set_state, "RUNNING"))
+    monkeypatch.setattr(flink_jobs, "stop_query", partial(set_state, "CANCELED"))
+    return jobs
+
+
+def test_a_flink_job_follows_its_query(operator, jobs) -> None:
+    assert "SQL service" not in operator.run("query", "apply", f"{ORDERS}; {LARGE}", "--engine", "flink").err
+    first = operator.query("LARGE")
+    assert first.flink_job_id == f"job of {first.id}"
+    assert [(query["engine"], query["state"]) for query in operator.listed()] == [("flink", "running")]
+    assert "Flink cannot pause" in operator.sql("PAUSE ALL", "-y", code=2).err
+    jobs[first.id] = jobs[first.id]._replace(state="FAILED")
+    assert [cause["detail"] for cause in health(operator, code=1)["causes"]] == ["the Flink job is FAILED"]
+    operator.run("query", "restart", "large", "--from", "earliest", "-y")
+    second = operator.query("LARGE")
+    assert jobs[second.id].state == "RUNNING"
+    operator.sql("DROP STREAM large", "-y")
+    assert jobs[second.id].state == "CANCELED"
+
+
+def test_a_failed_submission_is_made_up_for_and_a_failed_stop_keeps_the_query(operator, jobs, monkeypatch) -> None:
+    def refuse(*arguments: object) -> None:
+        raise OperationFailed("no free slot")
+
+    operator.apply(ORDERS)
+    with monkeypatch.context() as patch:
+        patch.setattr(flink_jobs, "submit_query", refuse)
+        assert "no free slot" in operator.sql(LARGE, "--engine", "flink", code=4).err
+    operator.sql(LARGE, "--engine", "flink")
+    monkeypatch.setattr(flink_jobs, "stop_query", refuse)
+    operator.run("query", "terminate", "large", "-y", code=1)
+    assert [query["state"] for query in operator.listed()] == ["running"]
+    assert "is not stopped" in operator.run("query", "terminate", "large", "--keep-job", "-y").err
+    assert operator.listed() == []
+
+
+def test_without_a_gateway_nothing_is_created(operator) -> None:
+    operator.run("query", "apply", f"{ORDERS}; {LARGE}", "--engine", "flink", code=2)
+    assert (operator.topics(), operator.definitions().relations) == ({"orders"}, {})
 
 
 # -- health and rights -------------------------------------------------------------------------------------------------

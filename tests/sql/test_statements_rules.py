@@ -115,7 +115,6 @@ def test_an_edit_that_is_repeated_writes_nothing() -> None:
         (DefinitionEdit((stream("A", "other"),)), "stream A has been created"),
         (DefinitionEdit((B,), (copy("Q2", A, B),)), "stream B has been created"),
         (DefinitionEdit((), (copy("Q2", C, B),)), "stream C has been dropped"),
-        (DefinitionEdit((), (A_TO_B._replace(id="Q2"),)), "has been started as query Q1"),
         (DefinitionEdit((), (copy("Q3", A, B),), (), ("Q2",)), "query Q2 has been terminated"),
         (DefinitionEdit(dropped_relations=(stream("A", "other"),)), "dropped and created again"),
     ],
@@ -123,6 +122,11 @@ def test_an_edit_that_is_repeated_writes_nothing() -> None:
 def test_an_edit_that_another_command_has_overtaken_is_stale(edit: DefinitionEdit, message: str) -> None:
     with pytest.raises(StalePlan, match=message):
         apply_edit(defined(A, B, queries=(A_TO_B,)), edit)
+
+
+def test_a_statement_does_not_run_twice() -> None:
+    with pytest.raises(OperationFailed, match="query Q1 runs the same statement"):
+        apply_edit(defined(A, B, queries=(A_TO_B,)), DefinitionEdit((), (A_TO_B._replace(id="Q2", engine="flink"),)))
 
 
 def test_the_topic_of_a_table_has_one_writer() -> None:

@@ -59,7 +59,7 @@ def apply(
     statement: Annotated[str | None, Argument("One statement, or several with semicolons.", "STATEMENT")] = None,
     *,
     file: Annotated[str | None, Argument("Read the statements from this file; '-' reads stdin.", "FILE")] = None,
-    engine: Annotated[Literal["logctl", "flink"], Argument("The engine of new queries.", "SQL-ENGINE")] = "logctl",
+    engine: Annotated[Literal["logctl", "flink"], Argument("The engine of new queries.")] = "logctl",
 ) -> Unresolved:
     """Create streams, tables and continuous queries. A definition that exists already is left unchanged.
 
@@ -109,7 +109,6 @@ def restart(
         Literal["earliest", "committed", "latest"],
         Argument(
             "Where to start in streams: earliest, committed (behind the last result) or latest.",
-            "START",
             option="--from",
             missing="no start was named",
             missing_hint="add --from earliest, --from committed or --from latest",

@@ -160,8 +160,10 @@ class _DefinitionDraft:
     def _keep(self, existing: SqlRelation, statement: CreateRelation | CreateAsSelect, *, is_same: bool) -> None:
         """Raises OperationFailed unless the statement accepts the relation that exists."""
         if not (is_same or statement.if_not_exists):
+            lacks_query = isinstance(statement, CreateAsSelect) and not self._definitions.writers_of(existing.name)
+            difference = "and no query writes to it" if lacks_query else "with another definition"
             raise OperationFailed(
-                f"{label(existing)} already exists, with another definition",
+                f"{label(existing)} already exists, {difference}",
                 f"compare with DESCRIBE EXTENDED; to replace the {existing.kind.lower()}, DROP it first",
             )
         self._notes.append(f"{label(existing)} already exists")

@@ -150,7 +150,10 @@ def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
         if other.sink.topic != query.sink.topic:
             continue
         if (other.statement, other.inputs, other.sink) == (query.statement, query.inputs, query.sink):
-            raise _stale(f"the same statement has been started as query {other.id}")
+            raise OperationFailed(
+                f"query {other.id} runs the same statement, and a second query would write each result twice",
+                f"to replace the query, first run `logctl query terminate {other.id}`",
+            )
         if "TABLE" in (other.sink.kind, query.sink.kind):
             raise OperationFailed(
                 f"query {other.id} writes to topic {query.sink.topic}, and the topic of a table has only one writer",

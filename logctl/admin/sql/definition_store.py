@@ -17,7 +17,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import END
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed
+from logctl.errors import DeadlineExceeded, OperationFailed
 from logctl.sql.definitions import DEFINITIONS_TOPIC, SqlDefinitions
 from logctl.sql.status import STATUS_TOPIC, QueryStatus, parse_status
 from logctl.wire import errors
@@ -25,6 +25,8 @@ from logctl.wire.records import Record
 
 WRITER_ID: Final = "logctl-sql-definitions"
 _FENCE_KEY: Final = b"fence"
+_OVERTAKEN: Final = ("CONCURRENT_TRANSACTIONS", "INVALID_PRODUCER_EPOCH", "INVALID_TXN_STATE", "TRANSACTION_ABORTABLE")
+"""Besides fencing, the errors that another writer's start can cause."""
 _FIRST_PAUSE_S: Final = 0.1
 _LONGEST_PAUSE_S: Final = 2.0
 
@@ -80,7 +82,7 @@ def update_definitions(
         try:
             return _attempt(cluster, deadline, decide)
         except (ProducerFenced, TransactionAbortable) as error:
-            if isinstance(error, TransactionAbortable) and isinstance(error.cause, AccessDenied):
+            if isinstance(error, TransactionAbortable) and error.kafka_name not in _OVERTAKEN:
                 raise error.cause from None
             deadline.pause(random.uniform(0, pause_s))  # writers that pause equally long would fence each other again
             pause_s = min(_LONGEST_PAUSE_S, pause_s * 2)

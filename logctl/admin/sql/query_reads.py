@@ -43,7 +43,7 @@ def query_conditions(
     cluster: Cluster, queries: Sequence[QueryDefinition], deadline: Deadline
 ) -> dict[str, QueryCondition]:
     """By id. The state is unknown if the user may not read the status topic, or if Flink does not answer."""
-    conditions = {}
+    conditions: dict[str, QueryCondition] = {}
     if of_service := [query for query in queries if query.engine == "logctl"]:
         try:
             statuses, now_ms = read_statuses(cluster, deadline), int(time.time() * 1000)

@@ -34,11 +34,12 @@ def prepare(session: Session, text: str, options: SqlOptions) -> SqlAnswer | Ope
         raise UsageError("only the rows of a SELECT without EMIT can be written to Parquet", "leave out --parquet")
     if isinstance(statement, ksql.PushQuery):
         return _push(session, statement, options)
-    if isinstance(statement, ksql.ShowStatement | ksql.DescribeStatement):
-        from logctl.admin.sql.show import describe, show
+    from logctl.admin.sql.show import describe, show
 
-        is_show = isinstance(statement, ksql.ShowStatement)
-        return show(session, statement) if is_show else describe(session, statement, options)
+    if isinstance(statement, ksql.ShowStatement):
+        return show(session, statement)
+    if isinstance(statement, ksql.DescribeStatement):
+        return describe(session, statement, options)
     return _operation(split_statements(text)[0].text, statement, options)
 
 
