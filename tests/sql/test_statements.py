@@ -478,3 +478,25 @@ def test_without_the_right_to_read_definitions_topics_still_answer(operator) -> 
     finally:
         operator.run("acl", "revoke", *acl)
     assert "LARGE" not in operator.topics()
+
+
+def test_the_documented_rights_suffice(operator) -> None:
+    """A resource that has ACLs allows only their operations."""
+    rights = {
+        ("--topic", DEFINITIONS_TOPIC): "read write describe-configs create",
+        ("--transactional-id", definition_store.WRITER_ID): "write",
+        ("--topic", "orders"): "describe",
+        ("--topic", "TOTALS"): "create describe-configs describe",
+    }
+    acls = [
+        ("--principal", "User:ANONYMOUS", *resource, *(f"--operation={one}" for one in operations.split()), "-y")
+        for resource, operations in rights.items()
+    ]
+    try:
+        for acl in acls:
+            operator.run("acl", "grant", *acl)
+        operator.apply(ORDERS, TOTALS)
+        assert [query["lag"] for query in operator.listed()] == [0]
+    finally:
+        for acl in acls:
+            operator.run("acl", "revoke", *acl)
