@@ -25,10 +25,9 @@ from logctl.services.sql.state_folder import claimed_folder, instance_name, remo
 from logctl.services.sql.tables import DefinedQueries, DefinitionsFollower, StatusTable
 from logctl.services.sql.worker import QuerySettings, QueryWorker, WorkerHost
 from logctl.sql.definitions import DEFINITIONS_TOPIC
-from logctl.sql.status import STATUS_TOPIC, QueryStatus, query_group
+from logctl.sql.status import ELECTION_GROUP, STATUS_TOPIC, QueryStatus, query_group
 from logctl.wire.messages.delete_groups import DeleteGroupsRequest
 
-ELECTION_GROUP: Final = "logctl-sql"
 _TURN_S: Final = 0.1
 _RETRY_S: Final = 0.5
 _STOP_S: Final = 40.0
