@@ -66,7 +66,8 @@ class _QueuedBatches(NamedTuple):
 
 class ChunkReader(Consumer):
     """`spans`: the first offset and the end of each partition; the end None follows the log. Keys or values that are
-    not asked for are empty. `fetch_bytes` may be changed between polls. Nothing is sent before the first poll."""
+    not asked for are empty; `pads_json` is explained at `chunk_of`. `fetch_bytes` may be changed between polls. Nothing
+    is sent before the first poll."""
 
     def __init__(
         self,
@@ -76,6 +77,7 @@ class ChunkReader(Consumer):
         with_headers: bool = False,
         with_keys: bool = True,
         with_values: bool = True,
+        pads_json: bool = False,
         timeout_s: float = 30.0,
         fetch_bytes: int = FETCH_BYTES,
     ) -> None:
@@ -86,6 +88,7 @@ class ChunkReader(Consumer):
         """The last stable offsets of the last responses. A partition is missing until its leader has responded."""
         self.fetch_bytes = fetch_bytes
         self._parts = {"with_keys": with_keys, "with_values": with_values, "with_headers": with_headers}
+        self._parts["pads_json"] = pads_json
         self._queue: deque[_QueuedBatches] = deque()
         self._paused: dict[str, list[_Cursor]] = {}
         self._needs_metadata = False

@@ -6,16 +6,14 @@ import ctypes
 import errno
 import itertools
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+import duckdb
 import nanoarrow as na
 import numpy as np
 from numpy.typing import NDArray
 
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
-
-if TYPE_CHECKING:
-    import duckdb
 
 ExtraColumns = Mapping[str, BinaryColumn | NDArray[np.int8]]
 
@@ -67,9 +65,12 @@ def _binary_array(column: BinaryColumn) -> Any:
 
 
 def query_arrays(database: duckdb.DuckDBPyConnection, select: str) -> tuple[Any, list[Any]]:
-    """The Arrow schema and arrays of a result. Raises duckdb.Error, and RuntimeError for a failure after the start."""
+    """The Arrow schema and arrays of a result. Raises duckdb.Error."""
     with na.c_array_stream(database.sql(select).__arrow_c_stream__()) as stream:
-        return stream.get_schema(), list(stream)
+        try:
+            return stream.get_schema(), list(stream)
+        except RuntimeError as error:  # nanoarrow's, with DuckDB's message
+            raise duckdb.InvalidInputException(str(error)) from None
 
 
 def first_column(arrays: Sequence[Any]) -> NDArray[np.int8]:

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import pairwise
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from logctl.wire import record_columns
 from logctl.wire.records import BatchHeader
+
+_SPACES: Final = 0x20202020
+_LONGEST_GAP_BYTES: Final = 80
 
 
 class BinaryColumn(NamedTuple):
@@ -88,12 +91,17 @@ class UnpackedBatch(NamedTuple):
 
 
 def chunk_of(
-    batches: Sequence[UnpackedBatch], *, with_keys: bool = True, with_values: bool = True, with_headers: bool = False
+    batches: Sequence[UnpackedBatch],
+    *,
+    with_keys: bool = True,
+    with_values: bool = True,
+    with_headers: bool = False,
+    pads_json: bool = False,
 ) -> RecordChunk:
     """The wanted records of the batches. Keys or values that are not asked for are empty, or null where the record's
-    are. Raises InvalidRecord."""
+    are. `pads_json`: values that begin with `{` may have spaces appended, which saves a copy. Raises InvalidRecord."""
     partitions, headers, payloads, since, until = zip(*batches, strict=True)
-    columns = record_columns.read(payloads, [header.count for header in headers])
+    columns = record_columns.read(payloads, [header.count for header in headers], is_writable=pads_json)
     value, value_length, header_section = record_columns.value_positions(columns)
     data = np.frombuffer(columns.data, np.uint8)
     timestamps_ms = columns.of_batches([header.base_timestamp for header in headers]) + columns.since
@@ -101,14 +109,33 @@ def chunk_of(
         is_appended = columns.of_batches([header.has_log_append_time for header in headers])
         appended_ms = columns.of_batches([header.max_timestamp for header in headers])
         timestamps_ms = np.where(is_appended, appended_ms, timestamps_ms)
+    keys = BinaryColumn.gathered(data, columns.key, columns.key_length if with_keys else columns.key_length.clip(max=0))
+    sections = BinaryColumn.gathered(data, header_section, columns.end - header_section) if with_headers else None
+    values = _padded_json(data, value, value_length) if pads_json and with_values else None
     chunk = RecordChunk(
         columns.of_batches(partitions).astype(np.int32),
         columns.of_batches([header.base_offset for header in headers]) + columns.delta,
         timestamps_ms,
-        BinaryColumn.gathered(data, columns.key, columns.key_length if with_keys else columns.key_length.clip(max=0)),
-        BinaryColumn.gathered(data, value, value_length if with_values else value_length.clip(max=0)),
-        BinaryColumn.gathered(data, header_section, columns.end - header_section) if with_headers else None,
+        keys,
+        values or BinaryColumn.gathered(data, value, value_length if with_values else value_length.clip(max=0)),
+        sections,
     )
     if all(batch.since <= batch.header.base_offset and batch.header.last_offset < batch.until for batch in batches):
         return chunk
     return chunk.selected((chunk.offsets >= columns.of_batches(since)) & (chunk.offsets < columns.of_batches(until)))
+
+
+def _padded_json(data: NDArray[np.uint8], starts: NDArray[np.int64], lengths: NDArray[np.int64]) -> BinaryColumn | None:
+    """The values where they lie, with the bytes between them overwritten by spaces, four at a time; at least seven lie
+    between two values. None if a value is no JSON object, or if copying the values takes less time."""
+    gaps, gap_ends = (starts + lengths)[:-1], starts[1:]
+    if lengths.min() < 1 or (data.take(starts) != ord("{")).any():
+        return None
+    longest_bytes = int((gap_ends - gaps).max(initial=0))
+    if longest_bytes > _LONGEST_GAP_BYTES:
+        return None
+    words, last_words = np.ndarray((len(data) - 3,), np.uint32, data, strides=(1,)), gap_ends - 4
+    for step in range(0, longest_bytes, 4):
+        words[np.minimum(gaps + step, last_words)] = _SPACES
+    bounds = np.append(starts, starts[-1] + lengths[-1])
+    return BinaryColumn(bounds - bounds[0], data[bounds[0] : bounds[-1]], np.ones(len(starts), np.bool_))

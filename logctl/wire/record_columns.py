@@ -13,7 +13,7 @@ All but the attributes (a byte) and the contents are varints with the sign in th
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -31,6 +31,7 @@ _FEWEST_TOGETHER: Final = 40
 _FEWEST_MARKED: Final = 200
 _MOST_MARKS: Final = 20
 """For each record, so that looking at all of them takes less time than a loop."""
+_SMALLEST_RECORD_BYTES: Final = 7
 _TOP_BIT_CLEAR: Final = (1 << 63) - 1
 _TOO_LONG: Final = "A number in a record takes more than ten bytes"
 
@@ -59,9 +60,10 @@ class Columns(NamedTuple):
         return np.repeat(np.asarray(values, np.int64), counts)
 
 
-def read(payloads: Sequence[bytes | memoryview], counts: Sequence[int]) -> Columns:
-    """The records of batches, given without compression and header; each has one at least. Raises InvalidRecord."""
-    joined = b"".join([*payloads, PADDING])
+def read(payloads: Sequence[bytes | memoryview], counts: Sequence[int], *, is_writable: bool = False) -> Columns:
+    """The records of batches, given without compression and header; each has one at least. `is_writable`: `data` is a
+    bytearray. Raises InvalidRecord."""
+    joined = cast("bytes", (bytearray() if is_writable else b"").join([*payloads, PADDING]))
     data = np.frombuffer(joined, np.uint8)
     ends = np.cumsum([len(one) for one in payloads], dtype=np.int64)
     begins = np.concatenate(([0], ends[:-1]))
@@ -143,14 +145,22 @@ def _starts_in(data: Bytes, count: int) -> Numbers:
     """Where each record of one batch begins. Raises InvalidRecord, IndexError.
 
     In front of a record's attributes, which are 0, lies its length. So each zero may mark a record, and each mark leads
-    to the next one by the length. Marks are followed from the first one, twice as many in each round.
+    to the next one by the length. Marks are followed from the first one, twice as many in each round. Among JSON
+    values that is seldom needed: the marks with a possible length are the records already.
     """
     marks = np.flatnonzero(data[1:] == 0)
     if count < _FEWEST_MARKED or len(marks) > _MOST_MARKS * count:
         return _walk(data.tobytes(), count)
-    marks -= (marks > 0) & (data[marks - 1] >= 0x80)
+    marks -= (marks > 0) & (data.take(marks - 1) >= 0x80)
+    first_bytes = data.take(marks)
+    advances = _ADVANCES.take(np.multiply(data[1:].take(marks), 256, dtype=np.int64) + first_bytes)
+    ends = marks + advances
+    likely = np.flatnonzero((advances >= _SMALLEST_RECORD_BYTES) & (first_bytes & 1 == 0))
+    if len(likely) == count:
+        starts, behind = marks[likely], ends[likely]
+        if starts[0] == 0 and behind[-1] == len(data) and (starts[1:] == behind[:-1]).all():
+            return starts
     marks = np.append(marks, len(data))
-    ends = marks[:-1] + _ADVANCES[np.multiply(data[marks[:-1] + 1], 256, dtype=np.int64) + data[marks[:-1]]]
     following = np.minimum(np.searchsorted(marks, ends), len(marks) - 1)
     following[marks[following] != ends] = len(marks) - 1
     following = np.append(following, len(marks) - 1)
@@ -194,11 +204,17 @@ def _long_number(data: bytes, number: int, at: int) -> tuple[int, int]:
 
 def _numbers(data: Bytes, at: Numbers) -> tuple[Numbers, Numbers]:
     """The varints at these positions as they are stored, and the positions behind them."""
-    byte = data[at].astype(np.int64)
-    value = byte & 0x7F
+    first = data.take(at)
+    value = (first & 0x7F).astype(np.int64)
     following = at + 1
-    longer = np.flatnonzero(byte >= 0x80)
+    has_more = first >= 0x80
     shift = 7
+    if np.count_nonzero(has_more) * 4 > len(at):  # reading a second byte everywhere is cheaper than picking rows
+        second = data.take(following) * has_more
+        value |= (second & 0x7F).astype(np.int64) << 7
+        following += has_more
+        has_more, shift = second >= 0x80, 14
+    longer = np.flatnonzero(has_more)
     while len(longer):
         if shift > 63:
             raise InvalidRecord(_TOO_LONG)

@@ -9,6 +9,8 @@ from contextlib import closing
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+import numpy as np
+
 from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.masking import chunk_masker
 from logctl.client.chunk_reader import FETCH_BYTES, ChunkReader, OffsetsGone
@@ -28,16 +30,18 @@ if TYPE_CHECKING:
 TopicSpans = Mapping[TopicPartition, Range]
 
 _FIRST_FETCH_BYTES: Final = 64 << 10
-"""Doubled with each poll, so that a question with LIMIT fetches little."""
+"""Raised with each poll, so that a question with LIMIT fetches little."""
 _POLL_S: Final = 0.2
+_KEPT_BLOCK_BYTES: Final = 31 << 20
 
 
 class RecordParts(NamedTuple):
-    """The parts of records that are copied out of the batches."""
+    """The parts of records that are copied out of the batches. `json_only`: values are only parsed, never shown."""
 
     keys: bool = True
     values: bool = True
     headers: bool = False
+    json_only: bool = False
 
 
 class MaskedChunk(NamedTuple):
@@ -61,6 +65,9 @@ class QuestionReads:
         self._secret = os.urandom(16)
         self._held: dict[str, dict[TopicPartition, Range]] = {}
         self._reported = (0, 0)
+        # glibc keeps freed blocks up to the largest size that it has seen freed. Without this block, each chunk's
+        # buffers go back to the kernel, and their page faults cost a tenth of a question.
+        np.empty(_KEPT_BLOCK_BYTES, np.uint8)
 
     @cached_property
     def schemas(self) -> SqlSchemas:
@@ -140,6 +147,7 @@ class QuestionReads:
             with_keys=parts.keys,
             with_values=parts.values,
             with_headers=parts.headers,
+            pads_json=parts.json_only and self._masked is None,
             timeout_s=self._session.timeout_s,
             fetch_bytes=_FIRST_FETCH_BYTES,
         )
@@ -150,7 +158,7 @@ class QuestionReads:
                 polled = reader.poll(_POLL_S)
                 if not is_sample:
                     self.offsets_read += sum(reader.positions.values()) - before
-                    reader.fetch_bytes = min(FETCH_BYTES, 2 * reader.fetch_bytes)
+                    reader.fetch_bytes = min(FETCH_BYTES, 16 * reader.fetch_bytes)
                 for _, chunk in polled:
                     if self._masked is None:
                         yield MaskedChunk(chunk, None)

@@ -90,7 +90,11 @@ class TopicSource:
         self._fields = fields
         self._topic = fields.topic
         self._rows = TopicRows(
-            database, fields, lambda: reads.schemas if reads.has_registry else None, checks_all=reads.options.strict
+            database,
+            fields,
+            lambda: reads.schemas if reads.has_registry else None,
+            checks_all=reads.options.strict,
+            is_latest=table.is_latest,
         )
         self._bounds = ReadBounds()
         self._spans: TopicSpans = {}
@@ -134,7 +138,7 @@ class TopicSource:
             if spans in self._searched:
                 continue
             self._reads.offsets_read, self._reads.offsets_total = 0, offset_count(spans)
-            for chunk, _ in self._reads.chunks(spans, RecordParts(keys=False)):
+            for chunk, _ in self._reads.chunks(spans, RecordParts(keys=False, json_only=True)):
                 self._rows.convert(chunk, checks_names=True)
                 if self._rows.layout != layout:
                     return True
@@ -159,6 +163,7 @@ class TopicSource:
             keys="_key" in columns or is_latest,
             values="_value" in columns or self._rows.reads_fields,
             headers="_headers" in columns or "_header_list" in columns,
+            json_only="_value" not in columns,
         )
         unreadable, keyless = self._unreadable, self._keyless = RecordCount(), RecordCount()
         chunks = self._in_time(self._reads.chunks(self._spans, parts, with_key_ids=is_latest))

@@ -37,9 +37,10 @@ def converted(text: str, shape: FieldShape) -> str:
     return transformed(text, shape.sql_type)
 
 
-def fits(text: str, shape: FieldShape, document: str, depth: int = 0) -> str:
-    """Whether JSON text, or NULL, fits the shape. `document`: the whole JSON text as it was written."""
-    form, inner = shape.form, f"v{depth}"
+def fits(text: str, shape: FieldShape, document: str, depth: int = 0, value: str = "") -> str:
+    """Whether JSON text, or NULL, fits the shape. `document`: the whole JSON text as it was written. `value`: a column
+    that has the converted text already."""
+    form, inner, value = shape.form, f"v{depth}", value or converted(text, shape)
     if form == "VARCHAR":
         return "true"
     if form == "NULL":
@@ -47,9 +48,9 @@ def fits(text: str, shape: FieldShape, document: str, depth: int = 0) -> str:
     if form == "BOOLEAN":
         check = f"{text} IN ('true', 'false')"
     elif form == "BIGINT":
-        check = f"CAST(TRY_CAST({text} AS BIGINT) AS VARCHAR) = {text}"
+        check = f"CAST({value} AS VARCHAR) = {text}"
     elif form == "DOUBLE":
-        size = f"abs(TRY_CAST({text} AS DOUBLE))"
+        size = f"abs({value})"
         may_be_tiny = f"regexp_matches({document}, '[0-9][eE]-[0-9]{{3}}')"
         check = f"CASE WHEN {size} BETWEEN 1e-300 AND 9e15 THEN true WHEN {size} = 0 THEN NOT {may_be_tiny} END"
     elif form == "DECIMAL":

@@ -9,7 +9,9 @@ under another layout are void, and the question starts again.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from enum import Enum
 from typing import Any, Final, NamedTuple
 
 import duckdb
@@ -29,7 +31,16 @@ _FITS, _UNREADABLE, _SUSPECT = 0, 1, 2
 _FIRST_SUSPECTS: Final = 50
 _SCHEMA_ID_END: Final = 5
 _NOT_AN_OBJECT: Final = "the value is not a JSON object"
-_BLANKS: Final = b" \t\r\n"
+_LATEST_COLUMNS: Final = "_partition, _offset, _timestamp_ms, _key, _value IS NULL AS is_tombstone"
+_BEGINS_OBJECT: Final = np.array([byte in b"{ \t\r\n" for byte in range(256)])
+"""By the first byte of a document; index -1 is for none."""
+
+
+class _Checks(Enum):
+    NONE = "the documents are verified, and their long numbers are quoted"
+    QUICK = "each unusual row is suspect, and bad JSON fails the query; this is the quickest to plan and to run"
+    THOROUGH = "the names of a document are listed where a needed field is missing: it may be spelt in another case"
+    ALL_NAMES = "the names of each document are listed, which parses it again"
 
 
 class RowLayout(NamedTuple):
@@ -67,7 +78,7 @@ class ConvertedChunk(NamedTuple):
 
 class TopicRows:
     """`schemas` is called when a payload begins like one with a schema id; it gives None without a registry.
-    `checks_all`: parse each value, also if the question needs no field."""
+    `checks_all`: parse each value, also if the question needs no field. `is_latest`: as for `rows_view`."""
 
     def __init__(
         self,
@@ -76,12 +87,15 @@ class TopicRows:
         schemas: Callable[[], SqlSchemas | None],
         *,
         checks_all: bool = False,
+        is_latest: bool = False,
     ) -> None:
         self.fields = fields
         self._database = database
         self._schemas = schemas
         self._checks_all = checks_all
+        self._more_columns = f", {_LATEST_COLUMNS}" if is_latest else ""
         self._schema_ids: set[int] = set()
+        self._is_thorough = False
         self._has_key_schema: bool | None = None
 
     @property
@@ -97,7 +111,7 @@ class TopicRows:
         empty, numbers = BinaryColumn.from_list([]), np.zeros(0, np.int64)
         chunk = RecordChunk(numbers.astype(np.int32), numbers, numbers, empty, empty)
         extra = {"document": empty, "header_pairs": empty, "shown_key": empty, "is_long": np.zeros(0, np.int8)}
-        return self._run(self._select(), chunk, extra)[0]
+        return self._run(self._select(_Checks.NONE), chunk, extra)[0]
 
     def sample(self, chunk: RecordChunk) -> None:
         documents, _ = self._documents(chunk)
@@ -121,11 +135,12 @@ class TopicRows:
         if key_ids is not None:
             chunk = chunk._replace(keys=key_ids)
         has_repeated = False
-        if chunk.headers is not None:
-            extra["header_pairs"], has_repeated = _header_pairs(chunk.headers)
+        if "_headers" in layout.record_columns or "_header_list" in layout.record_columns:
+            sections = [None] * chunk.rows if chunk.headers is None else chunk.headers.to_list()
+            extra["header_pairs"], has_repeated = _header_pairs(sections)
         if not self.reads_fields:
-            return ConvertedChunk(self._run(self._select(), chunk, extra)[1], unreadable, has_repeated)
-        may_be_object = np.isin(_first_bytes(documents), list(b"{" + _BLANKS))
+            return ConvertedChunk(self._run(self._select(_Checks.NONE), chunk, extra)[1], unreadable, has_repeated)
+        may_be_object = _BEGINS_OBJECT[_first_bytes(documents)]
         extra["document"] = documents._replace(is_present=documents.is_present & may_be_object)
         extra["is_long"] = field_sql.rows_with_long_numbers(documents).view(np.int8)
         arrays, is_unreadable = self._verified(chunk, extra, checks_names)
@@ -141,7 +156,14 @@ class TopicRows:
         documents: BinaryColumn = extra["document"]
         replaced: dict[int, bytes | None] = {}
         is_seen, most = np.zeros(chunk.rows, np.bool_), _FIRST_SUSPECTS
-        select, used_select = self._select(checks_names), ""
+        if not (self._is_thorough or checks_names or self.fields.needs_all or extra["is_long"].any()):
+            with suppress(duckdb.InvalidInputException, duckdb.ConversionException):
+                arrays = self._run(self._select(_Checks.QUICK), chunk, extra)[1]
+                if not first_column(arrays).any():
+                    return arrays, np.zeros(chunk.rows, np.bool_)
+            self._is_thorough = True
+        checks = _Checks.ALL_NAMES if checks_names or self.fields.needs_all else _Checks.THOROUGH
+        select, used_select = self._select(checks), ""
         while select != used_select:
             arrays, used_select = self._run(select, chunk, extra)[1], select
             marks = first_column(arrays)
@@ -151,12 +173,12 @@ class TopicRows:
                     self._inspect(chunk, documents, row, replaced)
                 is_seen[suspects[:most]] = True
                 suspects, most = suspects[most:], most * 4
-                select = self._select(checks_names)
+                select = self._select(checks)
         is_unreadable = marks == _UNREADABLE
         if replaced:
             rows = [replaced.get(row, document) for row, document in enumerate(documents.to_list())]
             extra = extra | {"document": BinaryColumn.from_list(rows)}
-            arrays = self._run(self._select(is_verified=True), chunk, extra)[1]
+            arrays = self._run(self._select(_Checks.NONE), chunk, extra)[1]
             is_unreadable[[row for row, document in replaced.items() if document is None]] = True
         return arrays, is_unreadable
 
@@ -212,8 +234,7 @@ class TopicRows:
 
     # -- the query of a chunk ------------------------------------------------------------------------------------------
 
-    def _select(self, checks_names: bool = False, *, is_verified: bool = False) -> str:
-        """`is_verified`: without checks, for documents whose long numbers are quoted."""
+    def _select(self, level: _Checks) -> str:
         layout, shapes = self.layout, self.fields.shapes
         as_text = {column.field for column in layout.fields if column.type == "VARCHAR"}
         as_text -= {field for field in as_text if shapes[field].form != "VARCHAR"}
@@ -224,37 +245,37 @@ class TopicRows:
             text, shape = texts[column.field], shapes[column.field]
             if column.field in as_text:
                 values.append(text)
-            elif column.is_from_schema or is_verified:
+            elif column.is_from_schema or level is _Checks.NONE:
                 values.append(field_sql.transformed(text, column.type))
             else:
+                checks.append(field_sql.fits(text, shape, "json_text", value=f"c{len(values)}"))
                 values.append(field_sql.converted(text, shape))
-                checks.append(field_sql.fits(text, shape, "json_text"))
         mark = str(_FITS)
-        if self.reads_fields and not is_verified:
-            is_complete = field_sql.all_of(f"{texts[column.field]} IS NOT NULL" for column in layout.fields)
-            mark = self._mark(field_sql.all_of(checks), "false" if checks_names else is_complete)
+        if level is not _Checks.NONE:
+            is_complete = field_sql.all_of(f"c{number} IS NOT NULL" for number in range(len(layout.fields)))
+            mark = self._mark(level, field_sql.all_of(checks), is_complete)
         values += [_RECORD_VALUES[name] for name in layout.record_columns]
-        named = "".join(f"{value} AS c{number}, " for number, value in enumerate(values))
-        return (
-            f"SELECT CAST({mark} AS TINYINT) AS mark, {named}_partition, _offset, _timestamp_ms, _key, "
-            f"_value IS NULL AS is_tombstone FROM (SELECT *, {parsed} AS parsed FROM "
-            "(SELECT *, try(decode(document)) AS json_text FROM chunk))"
-        )
+        guard = "" if level is _Checks.QUICK else "try"
+        rows = f"SELECT *, {guard}(decode(document)) AS json_text FROM chunk"
+        rows = f"SELECT *, {guard}({parsed}) AS parsed FROM ({rows})"
+        named = "".join(f", {value} AS c{number}" for number, value in enumerate(values))
+        outputs = "".join(f", c{number}" for number in range(len(values))) + self._more_columns
+        return f"SELECT CAST({mark} AS TINYINT) AS mark{outputs} FROM (SELECT *{named} FROM ({rows}))"
 
-    def _mark(self, fits: str, is_complete: str) -> str:
-        """Listing the names of a document parses it again. Unless all columns are needed, that is done only where a
-        needed field is missing: it may be spelt in another case there."""
-        names = field_sql.has_only_names("json_text", self.fields.shapes)
-        if self.fields.has_too_many and is_complete != "false":
-            names = "true"
-        return (
-            f"CASE WHEN document IS NULL THEN {_FITS} WHEN parsed IS NULL THEN {_UNREADABLE} "
-            f"WHEN NOT starts_with(json_text, '{{') AND NOT regexp_matches(json_text, '^\\s*[{{]') THEN {_UNREADABLE} "
-            f"WHEN NOT ({fits}) THEN {_SUSPECT} "
-            f"WHEN CASE WHEN is_long = 1 THEN NOT {field_sql.has_only_doubles('json_text')} END THEN {_SUSPECT} "
-            f"WHEN {'false' if self.fields.needs_all else is_complete} THEN {_FITS} "
-            f"WHEN {names} THEN {_FITS} ELSE {_SUSPECT} END"
-        )
+    def _mark(self, level: _Checks, fits: str, is_complete: str) -> str:
+        is_object = "starts_with(json_text, '{')"
+        cases = [("document IS NULL", _FITS), ("parsed IS NULL", _UNREADABLE)]
+        if level is _Checks.QUICK:
+            cases.append((f"{is_object} AND {fits} AND {is_complete}", _FITS))
+        else:
+            cases += [
+                (f"NOT {is_object} AND NOT regexp_matches(json_text, '^\\s*[{{]')", _UNREADABLE),
+                (f"NOT ({fits})", _SUSPECT),
+                (f"CASE WHEN is_long = 1 THEN NOT {field_sql.has_only_doubles('json_text')} END", _SUSPECT),
+                (is_complete if level is _Checks.THOROUGH else "false", _FITS),
+                (field_sql.has_only_names("json_text", self.fields.shapes), _FITS),
+            ]
+        return f"CASE {' '.join(f'WHEN {case} THEN {mark}' for case, mark in cases)} ELSE {_SUSPECT} END"
 
 
 def rows_view(layout: RowLayout, stream: str, *, is_latest: bool) -> str:
@@ -271,7 +292,7 @@ def rows_view(layout: RowLayout, stream: str, *, is_latest: bool) -> str:
             "QUALIFY rank() OVER (PARTITION BY _key ORDER BY _timestamp_ms DESC, _partition DESC) = 1) "
             "WHERE NOT is_tombstone"
         )
-    return f"SELECT {columns or '_offset'} FROM {rows}"
+    return f"SELECT {columns or 'mark'} FROM {rows}"
 
 
 def _as_text(blob: str) -> str:
@@ -305,7 +326,7 @@ def _field_texts(fields: list[str], as_text: set[str]) -> tuple[str, dict[str, s
         pointer = quote_text(json.dumps("/" + field.replace("~", "~0").replace("/", "~1"))) + " ->> '$'"
         text = f"try(json_extract{'_string' if field in as_text else ''}(json_text, {pointer}))"
         texts[field] = text if field in as_text else f"nullif(CAST({text} AS VARCHAR), 'null')"
-    return f"try({field_sql.transformed('json_text', types or {'_': 'BOOLEAN'})})", texts
+    return field_sql.transformed("json_text", types or {"_": "BOOLEAN"}), texts
 
 
 def _first_bytes(column: BinaryColumn) -> NDArray[np.int16]:
@@ -323,9 +344,8 @@ def _or_stored(documents: BinaryColumn, stored: BinaryColumn, errors: dict[int, 
     return BinaryColumn.from_list([payload if document is None else document for document, payload in pairs])
 
 
-def _header_pairs(sections: BinaryColumn) -> tuple[BinaryColumn, bool]:
+def _header_pairs(stored: Sequence[bytes | None]) -> tuple[BinaryColumn, bool]:
     """For each record a JSON array of its headers as an object and as a list, and whether any repeats a name."""
-    stored = sections.to_list()
     texts, has_repeated = {}, False
     for section in set(stored):
         pairs = [
