@@ -147,6 +147,7 @@ class TopicSource:
 
     def notices(self) -> list[str]:
         notices = self._fields.remarks() + unreadable_notice(self._topic, self._unreadable, "the fields are NULL")
+        notices += self._registry_advice()
         if self._keyless.count:
             notices.append(f"topic {self._topic}: latest() left out records without a key: {self._keyless.count:,}")
         if self._has_repeated_headers:
@@ -155,7 +156,11 @@ class TopicSource:
 
     def column_list(self) -> str:
         names = [column.name for column in self._fields.all_columns()]
-        return columns_hint(f"topic {self._topic}", [*names, *RECORD_COLUMNS])
+        return "; ".join([columns_hint(f"topic {self._topic}", [*names, *RECORD_COLUMNS]), *self._registry_advice()])
+
+    def _registry_advice(self) -> list[str]:
+        advice = f"topic {self._topic} has values that may begin with a schema id; to decode them, give --registry URL"
+        return [advice] if self._rows.lacks_registry else []
 
     def _scan(self, layout: RowLayout) -> ArrayScan:
         columns, is_latest = layout.record_columns, self._table.is_latest

@@ -51,8 +51,7 @@ def fits(text: str, shape: FieldShape, document: str, depth: int = 0, value: str
         check = f"CAST({value} AS VARCHAR) = {text}"
     elif form == "DOUBLE":
         size = f"abs({value})"
-        may_be_tiny = f"regexp_matches({document}, '[0-9][eE]-[0-9]{{3}}')"
-        check = f"CASE WHEN {size} BETWEEN 1e-300 AND 9e15 THEN true WHEN {size} = 0 THEN NOT {may_be_tiny} END"
+        check = f"CASE WHEN {size} BETWEEN 1e-300 AND 9e15 THEN true WHEN {size} = 0 THEN NOT {_has_tiny(document)} END"
     elif form == "DECIMAL":
         fraction = rf"(\.[0-9]{{1,{shape.scale}}})?" if shape.scale else ""
         check = f"regexp_full_match({text}, '-?[0-9]{{1,{DECIMAL_DIGITS - shape.scale}}}{fraction}')"
@@ -70,6 +69,15 @@ def fits(text: str, shape: FieldShape, document: str, depth: int = 0, value: str
             )
             check += " AND " + _all(f"[{transformed(text, dict.fromkeys(checked, 'JSON'))}]", inner, each)
     return f"coalesce({check}, {text} IS NULL)"
+
+
+def has_no_underflow(text: str, document: str) -> str:
+    """DuckDB's parser turns a number that is too small for a double into 0.0."""
+    return f"CASE WHEN contains({text}, '0.0') THEN NOT {_has_tiny(document)} ELSE true END"
+
+
+def _has_tiny(document: str) -> str:
+    return f"regexp_matches({document}, '[0-9][eE]-[0-9]{{3}}')"
 
 
 def all_of(checks: Iterable[str]) -> str:

@@ -21,7 +21,7 @@ RECORD_COLUMNS: Final = {
 }
 _IN_STAR: Final = ("_partition", "_offset", "_timestamp", "_key")
 _EXAMPLES: Final = {"BIGINT": NumberText("0"), "DOUBLE": NumberText("0.0"), "BOOLEAN": True, "VARCHAR": ""}
-"""A schema's type that inference knows too is only the start: JSON Schema does not bound the digits of a number."""
+"""Where the type of a schema cannot be relied on, inference starts from a value of that type."""
 
 
 class FieldColumn(NamedTuple):
@@ -58,11 +58,15 @@ class TopicFields:
             if (shape := self.shapes.get(column.name) or self._new_shape(column.name)) is not None:
                 shape.observe(_EXAMPLES.get(column.type), place)
                 is_same = self._schema_types.get(column.name, column.type) == column.type
-                self._schema_types[column.name] = column.type if is_same and column.type not in _EXAMPLES else None
+                self._schema_types[column.name] = column.type if is_same else None
 
     def observe_plain_json(self) -> None:
         """JSON text may not fit the types of the schemas: it has none, was masked, or was not validated."""
         self._has_plain_json = True
+
+    @property
+    def is_all_from_schemas(self) -> bool:
+        return not self._has_plain_json and all(self._schema_types.get(field) for field in self.shapes)
 
     def _new_shape(self, field: str) -> FieldShape | None:
         if len(self.shapes) >= MOST_FIELDS and field.lower() not in self._lower_names:

@@ -90,6 +90,8 @@ class TopicRows:
         is_latest: bool = False,
     ) -> None:
         self.fields = fields
+        self.lacks_registry = False
+        """Some values begin like those with a schema id, and no registry is known."""
         self._database = database
         self._schemas = schemas
         self._checks_all = checks_all
@@ -142,7 +144,8 @@ class TopicRows:
             return ConvertedChunk(self._run(self._select(_Checks.NONE), chunk, extra)[1], unreadable, has_repeated)
         may_be_object = _BEGINS_OBJECT[_first_bytes(documents)]
         extra["document"] = documents._replace(is_present=documents.is_present & may_be_object)
-        extra["is_long"] = field_sql.rows_with_long_numbers(documents).view(np.int8)
+        if not (self._schema_ids and self.fields.is_all_from_schemas):
+            extra["is_long"] = field_sql.rows_with_long_numbers(documents).view(np.int8)
         arrays, is_unreadable = self._verified(chunk, extra, checks_names)
         if self.fields.shapes:
             is_unreadable |= documents.is_present & ~may_be_object
@@ -204,10 +207,13 @@ class TopicRows:
         """The values, with JSON text in place of payloads that have a schema, and the reasons where that failed."""
         values = chunk.values
         first_bytes = _first_bytes(values)
-        if (first_bytes == ord("{")).any():
+        if _BEGINS_OBJECT[first_bytes].any():
             self.fields.observe_plain_json()
         rows = np.flatnonzero((first_bytes == 0) & (np.diff(values.bounds) >= _SCHEMA_ID_END))
-        if not len(rows) or (schemas := self._schemas()) is None:
+        if not len(rows):
+            return values, {}
+        if (schemas := self._schemas()) is None:
+            self.lacks_registry = True
             return values, {}
         documents, errors = schemas.to_json(values)
         rows = rows[documents.is_present[rows]]
@@ -243,6 +249,8 @@ class TopicRows:
         values, checks = [], [f"{texts[name]} IS NULL" for name in unseen]
         for column in layout.fields:
             text, shape = texts[column.field], shapes[column.field]
+            if not column.is_from_schema and shape.form in ("VARCHAR", "DECIMAL", "STRUCT", "LIST"):
+                checks.append(field_sql.has_no_underflow(text, "json_text"))
             if column.field in as_text:
                 values.append(text)
             elif column.is_from_schema or level is _Checks.NONE:
