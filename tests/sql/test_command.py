@@ -211,6 +211,7 @@ def test_the_prompt_completes_and_outlives_errors_and_ctrl_c(environment, tmp_pa
         terminal.type(f"SELECT 5 * 111; {ENDLESS};\r")
         terminal.until("1 row in")
         terminal.process.send_signal(signal.SIGINT)
+        terminal.until("the statement was interrupted")
         terminal.until("sql>")
         terminal.type("SELECT 6 * 111;\r")
         terminal.until("666")
@@ -222,7 +223,8 @@ def test_the_prompt_completes_and_outlives_errors_and_ctrl_c(environment, tmp_pa
 
 
 @pytest.mark.integration
-def test_ctrl_c_ends_a_push_query_and_leaves_no_temporary_file(sql, environment, tmp_path):
+@pytest.mark.parametrize(("number", "code"), [(signal.SIGINT, 130), (signal.SIGTERM, -signal.SIGTERM)])
+def test_a_signal_ends_a_push_query_and_leaves_no_temporary_file(sql, environment, tmp_path, number, code):
     sql(stream("followed"))
     (temporary := tmp_path / "temporary").mkdir()
     command = [*LOGCTL, "sql", "SELECT amount FROM followed EMIT CHANGES", "--from-beginning", "-o", "name"]
@@ -230,8 +232,8 @@ def test_ctrl_c_ends_a_push_query_and_leaves_no_temporary_file(sql, environment,
     with subprocess.Popen(command, env=environment | {"TMPDIR": str(temporary)}, text=True, **pipes) as process:
         try:
             assert process.stdout.readline() == "3\n"
-            process.send_signal(signal.SIGINT)
-            assert process.wait(60) == 130
+            process.send_signal(number)
+            assert process.wait(60) == code
         finally:
             process.kill()
         assert "Traceback" not in process.stderr.read()

@@ -63,21 +63,29 @@ def run_prompt(run: Callable[[str], object], names: SqlNames, label: str) -> Non
     while True:
         try:
             text = prompt.prompt()
-            if _word(text) in _EXIT_WORDS:
-                return
-            if _word(text) in _HELP_WORDS:
-                for line in _HELP.splitlines():
-                    output.note(line)
-            else:
-                run(text)
         except EOFError:
             return
         except KeyboardInterrupt:
-            pass
-        except LogctlError as error:
+            continue
+        if _word(text) in _EXIT_WORDS:
+            return
+        if _word(text) in _HELP_WORDS:
+            for line in _HELP.splitlines():
+                output.note(line)
+        else:
+            _run_reported(run, text)
+
+
+def _run_reported(run: Callable[[str], object], text: str) -> None:
+    try:
+        try:
+            run(text)
+        finally:
             output.flush()
-            output.fail(error)
-        output.flush()
+    except KeyboardInterrupt:
+        output.note("the statement was interrupted")
+    except LogctlError as error:
+        output.fail(error)
 
 
 def _word(text: str) -> str:

@@ -122,8 +122,9 @@ class YamlResultWriter(ResultWriter):
         import yaml
 
         super().__init__(columns, layout, is_endless)
-        self._dumper: Any = type("ResultDumper", (yaml.SafeDumper,), {})
-        self._dumper.add_representer(_YamlNumber, _represent_number)
+        dumper: Any = type("ResultDumper", (yaml.SafeDumper,), {})
+        dumper.add_representer(_YamlNumber, _represent_number)
+        self._dumper = dumper
 
     def _write(self, rows: Rows) -> None:
         import yaml
