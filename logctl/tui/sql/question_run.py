@@ -96,10 +96,16 @@ class QuestionRun:
                 for batch in answer.batches():
                     self._add(batch)
                     self.notices = list(answer.notices)
-                    if self.is_cut or self._cancelled.is_set():
+                    if self.is_cut or self._is_unwanted():
                         break
         finally:
             self.notices = list(answer.notices)
+
+    def _is_unwanted(self) -> bool:
+        """The process waits for this thread to remove its temporary files, also if the dashboard has crashed."""
+        if not threading.main_thread().is_alive():
+            self._cancelled.set()
+        return self._cancelled.is_set()
 
     def _add(self, batch: Sequence[Sequence[Any]]) -> None:
         added: list[Item] = []
@@ -117,7 +123,7 @@ class QuestionRun:
 
     def _progressed(self, records_read: int, records_total: int) -> None:
         self.progress = records_read, records_total
-        if time.monotonic() - self._reported_s >= _PROGRESS_INTERVAL_S:
+        if not self._is_unwanted() and time.monotonic() - self._reported_s >= _PROGRESS_INTERVAL_S:
             self._reported_s = time.monotonic()
             self.on_change()
 
