@@ -116,7 +116,8 @@ class QueryCommitter:
         return self._describe_sink()[0]
 
     def _describe_sink(self) -> tuple[str, int]:
-        [topic] = self._cluster.refresh(self._deadline(), (self._query.sink.topic,)).topics
+        """Not cancelled with the lifetime: a step that is committed locally is completed before a stop."""
+        [topic] = self._cluster.refresh(Deadline(TIMEOUT_S), (self._query.sink.topic,)).topics
         _check_exists(topic, self._query, "result")
         return uuid_text(topic.topic_id), len(topic.partitions)
 
@@ -150,7 +151,7 @@ class QueryCommitter:
 
     def _produce(self, records: Sequence[NewRecord], partitions_count: int) -> None:
         sink = self._query.sink
-        add = self._transactions.topic(sink.topic, self._deadline()).add
+        add = self._transactions.topic(sink.topic, Deadline(TIMEOUT_S)).add
         partitions = {key: topic_partition(sink, key, partitions_count) for key in {record.key for record in records}}
         for number, record in enumerate(records, 1):
             add(record, number, partitions[record.key])

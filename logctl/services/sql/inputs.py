@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from logctl.client.chunk_reader import ChunkReader
+from logctl.client.chunk_reader import FETCH_BYTES, ChunkReader
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, list_offsets
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster
@@ -21,6 +21,10 @@ from logctl.wire.record_chunk import RecordChunk
 _POLL_S: Final = 0.25
 _IDLE_CHECK_S: Final = 1.0
 _RECORD_OVERHEAD_BYTES: Final = 64
+SMALLEST_STEP_BYTES: Final = 256 << 10
+_FIRST_STEP_BYTES: Final = 2 << 20
+_STEP_RESULTS: Final = 100_000
+"""Results are Python objects, outside of the database's memory limit."""
 _LATEST: Final = -1
 
 TopicChunks = dict[str, list[RecordChunk]]
@@ -44,6 +48,7 @@ class StepInput(NamedTuple):
 def gather(reader: ChunkReader, step_bytes: int) -> TopicChunks:
     """Polls while the partitions have more, so that a backlog is read in few, large steps."""
     chunks: TopicChunks = {}
+    reader.fetch_bytes = min(step_bytes, FETCH_BYTES)
     while polled := reader.poll(_POLL_S):
         for topic, chunk in polled:
             chunks.setdefault(topic, []).append(chunk)
@@ -51,6 +56,12 @@ def gather(reader: ChunkReader, step_bytes: int) -> TopicChunks:
         if step_bytes <= 0 or not _is_behind(reader):
             break
     return chunks
+
+
+def next_step_bytes(step_bytes: int, results: int, limit_bytes: int) -> int:
+    """Joins and hopping windows may give many results for a record, so steps start small and follow the results."""
+    fitting_bytes = step_bytes * _STEP_RESULTS // max(results, 1)
+    return min(limit_bytes, 4 * step_bytes, max(fitting_bytes, SMALLEST_STEP_BYTES))
 
 
 def _is_behind(reader: ChunkReader) -> bool:
@@ -87,12 +98,9 @@ class QueryInputs:
         self._lifetime = lifetime
         self._source, self._table = plan.source.topic, joined_table_topic(plan)
         self._uses_time = plan.window is not None or plan.join is not None
-        self._reader = ChunkReader(
-            cluster,
-            {partition: (offset, None) for partition, offset in offsets.items()},
-            timeout_s=TIMEOUT_S,
-            fetch_bytes=min(limits.step_bytes, 8 << 20),
-        )
+        spans = {partition: (offset, None) for partition, offset in offsets.items()}
+        self._reader = ChunkReader(cluster, spans, timeout_s=TIMEOUT_S)
+        self._step_bytes = min(_FIRST_STEP_BYTES, limits.step_bytes)
         self._offsets = dict(offsets)
         """Behind the records that were handed out."""
         self._moved_s = dict.fromkeys(offsets, time.monotonic())
@@ -110,7 +118,7 @@ class QueryInputs:
         """Waits a moment for records. Raises as ChunkReader.poll and input_partitions."""
         if self._metadata_age.expired:
             self._add_new_partitions()
-        chunks = gather(self._reader, self._limits.step_bytes)
+        chunks = gather(self._reader, self._step_bytes)
         offsets = dict(self._reader.positions)
         if self._table is not None and not self._order_table_first(chunks):
             offsets |= {partition: at for partition, at in self._offsets.items() if partition[0] == self._source}
@@ -120,6 +128,11 @@ class QueryInputs:
         if self._uses_time:
             self._find_idle(now_s, has_records=bool(chunks))
         return StepInput(chunks, dict(offsets), self._idle)
+
+    def adapt(self, results: int) -> None:
+        """After a step. Only a step that has left a backlog was as large as it could be."""
+        if self.has_backlog or results > _STEP_RESULTS:
+            self._step_bytes = next_step_bytes(self._step_bytes, results, self._limits.step_bytes)
 
     def _add_new_partitions(self) -> None:
         for partition in input_partitions(self._cluster, self._query, self._deadline()):

@@ -191,6 +191,7 @@ class QueryRun:
         self._committer.commit(checkpoint, records)
         self.checkpoint = checkpoint
         store.outbox.clear()
+        self._inputs.adapt(len(records))
 
     def _with_mark(self, store: QueryStore, progress: QueryProgress, watermark_ms: int | None) -> QueryProgress:
         if (horizon := horizon_ms(self._plan)) is None or not replayed_topics(self._plan, "STREAM"):

@@ -67,7 +67,7 @@ def replay(
     table = joined_table_topic(plan)
     limit_ms = NO_TIME if checkpoint.watermark_ms is None else checkpoint.watermark_ms
     counts: Counter[TopicPartition] = Counter()
-    with closing(ChunkReader(cluster, spans, timeout_s=TIMEOUT_S, fetch_bytes=min(step_bytes, 8 << 20))) as reader:
+    with closing(ChunkReader(cluster, spans, timeout_s=TIMEOUT_S)) as reader:
         unfinished = set(spans)
         while unfinished:
             if lifetime.cancelled:

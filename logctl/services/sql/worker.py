@@ -15,7 +15,7 @@ from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 from logctl.services.sql.checkpoint import QueryCheckpoint
 from logctl.services.sql.commits import RENEWAL_INTERVAL_S, TIMEOUT_S, QueryCommitter, input_partitions
-from logctl.services.sql.inputs import StepLimits
+from logctl.services.sql.inputs import SMALLEST_STEP_BYTES, StepLimits
 from logctl.services.sql.problems import is_out_of_memory, problem_of
 from logctl.services.sql.query_run import QueryRun
 from logctl.services.sql.state_folder import query_folder
@@ -26,7 +26,6 @@ from logctl.sql.status import QueryState, QueryStatus
 
 _FIRST_RETRY_S: Final = 0.25
 _LAST_RETRY_S: Final = 5.0
-_SMALLEST_STEP_BYTES: Final = 256 << 10
 
 
 class QuerySettings(NamedTuple):
@@ -78,6 +77,7 @@ class QueryWorker:
             if self.is_stopping:
                 return
             if (query := self.query).is_paused:
+                self._renewal = Deadline(0.0)  # ends a transaction that a fault has left open
                 self._enter("paused")
                 self._rest(query, lifetime)
                 continue
@@ -112,7 +112,7 @@ class QueryWorker:
 
     def _handle(self, error: Exception, query: QueryDefinition, lifetime: Deadline) -> None:
         limits = self._settings.limits
-        if is_out_of_memory(error) and limits.step_bytes > _SMALLEST_STEP_BYTES:
+        if is_out_of_memory(error) and limits.step_bytes > SMALLEST_STEP_BYTES:
             self._settings = self._settings._replace(limits=limits._replace(step_bytes=limits.step_bytes // 4))
             self._announce(None, "a step ran out of memory; continuing with smaller steps")
             return
