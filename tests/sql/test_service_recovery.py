@@ -10,7 +10,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
-from support.node import running_node
+from support.engines import started
 from support.sql_oracle import START_MS, OracleEvent
 from support.sql_service import PATIENCE_S, SQL_NODE_SETTINGS, SqlTopics
 from support.waiting import wait_until
@@ -47,8 +47,10 @@ class Crash(Exception):
 
 
 @pytest.fixture(scope="module")
-def topics(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SqlTopics]:
-    with running_node(tmp_path_factory.mktemp("node"), SQL_NODE_SETTINGS) as node:
+def topics(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Iterator[SqlTopics]:
+    """On a logctl node, or on Apache Kafka with `--engine apache`."""
+    engine = "apache" if pytestconfig.getoption("--engine") == "apache" else "logctl"
+    with started(engine, tmp_path_factory.mktemp("node"), SQL_NODE_SETTINGS) as node:
         yield SqlTopics(node.address)
 
 
