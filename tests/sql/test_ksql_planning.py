@@ -213,27 +213,35 @@ def meaning(text):
         return None
 
 
-def test_a_statement_with_random_edits_is_planned_or_refused_and_no_inserted_clause_is_ignored():
+@pytest.mark.parametrize(
+    "text", ["CREATE STREAM s AS SELECT * FROM clicks", f"CREATE TABLE t AS {COUNTED} GROUP BY page EMIT CHANGES"]
+)
+def test_a_clause_at_any_place_changes_the_plan_or_is_refused(text):
+    clauses = ["ORDER BY 1", "LIMIT 1", "WHERE false", "HAVING false", "DISTINCT", "OVER ()", "PARTITION BY page"]
+    parts, original = [lexeme.text for lexeme in lexemes(text)], plan(text)
+    for clause in [*clauses, "IGNORE NULLS", "WINDOW TUMBLING (SIZE 1 DAY)", "EMIT FINAL"]:
+        for at in range(len(parts) + 1):
+            edited = " ".join([*parts[:at], clause, *parts[at:]])
+            assert meaning(edited) != original, edited
+
+
+def test_a_statement_with_a_random_edit_is_planned_or_refused():
     chance = random.Random(3)
-    texts = [f"CREATE {text}" for text in SINKS]
-    words = [lexeme.text for text in texts for lexeme in lexemes(text)] + list("[]<>&|^~?@#:!\\}")
-    clauses = ["ORDER BY 1", "LIMIT 1", "WHERE false", "HAVING false", "DISTINCT", "OVER ()", "IGNORE NULLS"]
-    for _ in range(300):
-        text = chance.choice(texts)
-        parts = [lexeme.text for lexeme in lexemes(text)]
-        at = chance.randrange(len(parts) + 1)
-        if chance.random() < 0.3:
-            edited = " ".join([*parts[:at], chance.choice(clauses), *parts[at:]])
-            assert meaning(edited) != meaning(text), edited
-        else:
-            meaning(" ".join([*parts[:at], *chance.choices(words, k=chance.randrange(3)), *parts[at + 1 :]]))
+    statements = [[lexeme.text for lexeme in lexemes(f"CREATE {text}")] for text in SINKS]
+    words = [word for parts in statements for word in parts] + list("[]<>&|^~?@#:!\\}")
+    outcomes = set()
+    for parts in chance.choices(statements, k=200):
+        at = chance.randrange(len(parts))
+        edited = [*parts[:at], *chance.choices(words, k=chance.randrange(3)), *parts[at + 1 :]]
+        outcomes.add("refused" if meaning(" ".join(edited)) is None else "planned")
+    assert outcomes == {"planned", "refused"}
 
 
 def test_the_statements_of_the_reference_are_planned():
     reference = (Path(__file__).parents[2] / "docs" / "ksql.md").read_text(encoding="utf-8")
     relations = {}
-    for text, line in split_statements("".join(re.findall(r"(?s)```sql\n(.*?)```", reference))):
-        statement = parse_statement(text, line)
+    for text, _ in split_statements("".join(re.findall(r"(?s)```sql\n(.*?)```", reference))):
+        statement = parse_statement(text)
         if isinstance(statement, CreateRelation):
             relations[statement.name] = declared_relation(statement, None)
         elif isinstance(statement, InsertValues):

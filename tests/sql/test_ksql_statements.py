@@ -97,9 +97,9 @@ def test_a_statement_is_refused_by_name(text, named):
     assert named in refused.value.message
 
 
-def test_a_refusal_gives_the_line_in_the_script_and_the_column():
-    with pytest.raises(UsageError, match=r"^Line 12, column 3: ORDER BY is not supported"):
-        parse_statement("SELECT 'a\r\nb' FROM s\r\n  ORDER BY 1 EMIT CHANGES", first_line=10)
+def test_a_refusal_gives_the_line_and_the_column():
+    with pytest.raises(UsageError, match=r"^Line 3, column 3: ORDER BY is not supported"):
+        parse_statement("SELECT 'a\r\nb' FROM s\r\n  ORDER BY 1 EMIT CHANGES")
 
 
 def test_a_declaration_puts_keys_first_and_keeps_the_case_of_quoted_names():

@@ -72,19 +72,19 @@ _UNSUPPORTED: Final = {
 }
 
 
-def parse_statement(text: str, first_line: int = 1) -> SqlStatement:
-    """Raises UsageError. `first_line`: the line of a script on which the text starts."""
+def parse_statement(text: str) -> SqlStatement:
+    """Raises UsageError. Lines count from the start of the text."""
     statements = split_statements(text)
     if not statements:
         raise UsageError("The statement is empty.", f"The statements are {_STATEMENTS}.")
     if len(statements) > 1:
-        raise UsageError(f"Line {first_line + statements[1].line - 1}: A second statement starts here.", "Give one.")
+        raise UsageError(f"Line {statements[1].line}: A second statement starts here.", "Give one statement at a time.")
     if is_question(text):
         return QuestionStatement(statements[0].text)
     if len(text) > MAX_STATEMENT_CHARACTERS:
         message = f"The statement is longer than {MAX_STATEMENT_CHARACTERS} characters."
-        raise refusal(TextPosition(first_line), message, "Split it into several statements.")
-    return _StatementParser(text, first_line).statement()
+        raise refusal(TextPosition(), message, "Split it into several statements.")
+    return _StatementParser(text).statement()
 
 
 class _StatementParser(SelectParser):

@@ -41,10 +41,9 @@ class _KsqlTokenizer(Tokenizer):
 class TokenCursor(Parser):
     """The tokens of one statement. Methods named `take...` consume a token only if it matches; `expect...` raise."""
 
-    def __init__(self, text: str, first_line: int = 1) -> None:
+    def __init__(self, text: str) -> None:
         super().__init__()
         self.sql = text
-        self._first_line = first_line
         self._line_starts = [0, *(found.end() for found in re.finditer("\n", text))]
         self._nesting = 0
         self._tokens = self._tokenize(text)
@@ -74,7 +73,7 @@ class TokenCursor(Parser):
 
     def _position_at(self, offset: int) -> TextPosition:
         line = bisect_right(self._line_starts, offset) - 1
-        return TextPosition(self._first_line + line, offset - self._line_starts[line] + 1)
+        return TextPosition(line + 1, offset - self._line_starts[line] + 1)
 
     @property
     def position(self) -> TextPosition:
