@@ -1,4 +1,4 @@
-"""The compiled reader of Avro data, against the general codec."""
+"""The quick readers of Avro data, against the general codec."""
 
 from __future__ import annotations
 
@@ -8,13 +8,16 @@ import random
 from itertools import count
 
 import fastavro
+import numpy as np
 import pytest
 
 from logctl.admin.records.avro_codec import AvroCodec
 from logctl.admin.records.codec import without_branch_names, zigzag
+from logctl.admin.sql.avro_columns import flat_to_json, is_flat
 from logctl.admin.sql.avro_json import avro_to_json
 from logctl.admin.sql.schema_columns import SchemaTypes
 from logctl.schemas.formats import parse
+from logctl.wire.record_chunk import BinaryColumn
 
 HEADER = b"\0\0\0\0\1"
 LEAVES = [
@@ -81,6 +84,34 @@ def test_valid_and_damaged_data_reads_as_with_the_codec(seed):
         at = chance.randrange(len(data))
         damaged = data[:at] + chance.randbytes(chance.randrange(3)) + data[at + chance.choice([1, 1, len(data)]) :]
         assert outcome(compiled, damaged) == outcome(general, damaged)
+
+
+def test_a_flat_schema_is_read_a_field_at_a_time_as_with_the_codec():
+    chance = random.Random(1)
+    rare = ("float", "decimal", "time-micros")
+    leaves = [leaf for leaf in LEAVES if not any(name in str(leaf[0]) for name in rare)]
+    leaves += [({"type": "enum", "name": "E", "symbols": ["A", "B"]}, ["A", "B"])]
+    leaves += [(["null", "string"], [None, "é"]), (["long", "null"], [None, 300])]
+    inner = {"type": "record", "name": "Inner", "fields": [{"name": "select", "type": "string"}]}
+    leaves += [(["null", inner], [None, {"select": "x"}])]
+    fields = [{"name": f"f{index}", "type": leaf} for index, (leaf, _) in enumerate(leaves)]
+    schema = {"type": "record", "name": "R", "fields": fields}
+    root, (_, general) = parse("AVRO", json.dumps(schema)).root, readers(schema)
+    assert is_flat(root)
+    payloads = []
+    for number in range(600):
+        value = {f"f{index}": chance.choice(values) for index, (_, values) in enumerate(leaves)}
+        fastavro.schemaless_writer(buffer := io.BytesIO(), schema, value)
+        data, at = buffer.getvalue(), chance.randrange(buffer.tell())
+        if number % 2:
+            data = data[:at] + chance.randbytes(chance.randrange(3)) + data[at + chance.choice([1, 1, len(data)]) :]
+        if "UTF-8" not in str(outcome(general, data)):
+            payloads.append(data)
+    column = BinaryColumn.from_list([HEADER + data for data in payloads])
+    documents = flat_to_json(root, column, np.ones(len(payloads), np.bool_)).to_list()
+    expected = [outcome(general, data) for data in payloads]
+    assert all(json.loads(found) == wanted for found, wanted in zip(documents, expected, strict=True) if found)
+    assert sum(map(bool, documents)) > 100
 
 
 def test_a_block_with_its_size_is_read():

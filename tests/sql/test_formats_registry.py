@@ -233,6 +233,18 @@ def test_records_of_several_versions_are_read_and_others_are_counted(database, c
     ]
 
 
+@pytest.mark.parametrize("odd", ["none", "version", "damaged", "text"])
+def test_thousands_of_avro_records_are_read_beside_an_odd_one(database, client, schemas, topic, odd):
+    context = SerializationContext(topic, "value")
+    usual = AvroSerializer(client, record_schema(a="int", b="string"))({"a": 1, "b": "x"}, context)
+    other = AvroSerializer(client, record_schema(a="long"))({"a": 1}, context)
+    values = [usual] * 3000 + [None, {"version": other, "damaged": usual[:-1], "text": usual[:-1] + b"\xff"}.get(odd)]
+    relation = relation_of({"A": "BIGINT", "B": "VARCHAR"}, value_format="AVRO")
+    rows, unreadable = decoded(database, relation, values, schemas=schemas, select="count(A), count(B), count(*)")
+    expected = {"none": (3000, 3000, 3002), "version": (3001, 3000, 3002)}.get(odd, (3000, 3000, 3001))
+    assert (rows, unreadable.count) == ([expected], 3002 - expected[2])
+
+
 def test_the_columns_of_a_protobuf_id_are_those_of_the_message_in_use(client, schemas, topic):
     second = message_class('syntax = "proto3"; message A { bool a = 1; } message B { B next = 1; sint64 n = 2; }', "B")
     payload = ProtobufSerializer(second, client)(second(next={"n": -1}), SerializationContext(topic, "value"))

@@ -121,7 +121,7 @@ def _selected(relation: SqlRelation, chunk: RecordChunk, keys: set[bytes]) -> It
 
 
 def _has_key(keys: BinaryColumn, key: bytes, suffix_bytes: int) -> NDArray[np.bool_]:
-    matches = keys.is_present & (np.diff(keys.bounds) == len(key) + suffix_bytes)
+    matches: NDArray[np.bool_] = keys.is_present & (np.diff(keys.bounds) == len(key) + suffix_bytes)
     rows = np.flatnonzero(matches)
     for position in reversed(range(len(key))):  # keys differ most at their ends
         if not len(rows):

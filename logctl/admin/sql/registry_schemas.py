@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.service_kinds import REGISTRY
@@ -19,10 +19,13 @@ from logctl.sql.schemas import DecodedColumn, SqlSchemas
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
+    from logctl.schemas.avro.types import AvroType
     from logctl.wire.record_chunk import BinaryColumn
 
 _HEADER_BYTES: Final = 5
 _SCHEMAS_KEPT: Final = 256
+_ROWS_AT_ONCE_MIN: Final = 2000
+"""Fewer records are decoded in less time than DuckDB needs to plan a statement."""
 _FORMATS: Final[dict[str, DataFormat]] = {"AVRO": "AVRO", "PROTOBUF": "PROTOBUF", "JSON": "JSON_SR"}
 
 
@@ -49,6 +52,13 @@ class _SchemaReader:
 
             documents = ProtobufDocuments(codec)
             self.to_json, self._messages = documents.to_json, documents.seen
+
+    @cached_property
+    def flat_avro(self) -> AvroType | None:
+        from logctl.admin.sql.avro_columns import is_flat
+
+        schema = self._registered.schema
+        return schema.root if self._registered.schema_type == "AVRO" and is_flat(schema.root) else None
 
     def root_type(self) -> ColumnType:
         """For Protobuf, the fields of the messages that records have used so far."""
@@ -87,7 +97,12 @@ class _RegistrySchemas:
         return _FORMATS[latest.schema_type], as_columns(_root_type(latest), anonymous, DECLARED_TYPES)
 
     def to_json(self, payloads: BinaryColumn) -> DecodedColumn:
+        at_once = self._at_once(payloads) if len(payloads.is_present) >= _ROWS_AT_ONCE_MIN else None
+        if at_once is not None and (at_once.is_present == payloads.is_present).all():
+            return DecodedColumn(at_once, {})
         rows, errors = payloads.to_list(), {}
+        for row, document in enumerate(() if at_once is None else at_once.to_list()):
+            rows[row] = document or rows[row]
         by_header: dict[bytes, Callable[[bytes], str]] = {}
         for row, payload in enumerate(rows):
             if payload is None or len(payload) < _HEADER_BYTES or payload[0]:
@@ -100,7 +115,29 @@ class _RegistrySchemas:
                 rows[row], errors[row] = None, str(error)
             except RecursionError:
                 rows[row], errors[row] = None, "the data is nested too deeply"
-        return DecodedColumn(payloads.from_list(rows) if by_header else payloads, errors)
+        return DecodedColumn(payloads.from_list(rows) if by_header or at_once else payloads, errors)
+
+    def _at_once(self, payloads: BinaryColumn) -> BinaryColumn | None:
+        """The documents of the most frequent schema, if that is a flat Avro schema."""
+        import numpy as np
+
+        has_header = payloads.is_present & (np.diff(payloads.bounds) >= _HEADER_BYTES)
+        headers = payloads.data[payloads.bounds[:-1][has_header, None] + np.arange(_HEADER_BYTES)]
+        ids = headers.astype(np.int64) @ (256 ** np.arange(_HEADER_BYTES)[::-1])
+        known, counts = np.unique(ids[headers[:, 0] == 0], return_counts=True)
+        if counts.max(initial=0) < _ROWS_AT_ONCE_MIN:
+            return None
+        schema_id = int(known[counts.argmax()])
+        try:
+            root = self._reader(schema_id).flat_avro
+        except UnusableSchema:
+            return None
+        if root is None:
+            return None
+        from logctl.admin.sql.avro_columns import flat_to_json
+
+        has_header[has_header] = ids == schema_id
+        return flat_to_json(root, payloads, has_header)
 
     def _converter(self, schema_id: int) -> Callable[[bytes], str]:
         try:

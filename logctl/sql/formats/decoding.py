@@ -30,6 +30,7 @@ _BAD_KEY: Final = 1
 _BAD_VALUE: Final = 2
 _BAD_WINDOW: Final = 4
 _BAD_TIME: Final = 8
+_FAULTS: Final = quote_name("faults of decoding")
 _SAMPLE_DOCUMENTS: Final = 32
 _TIME_MAX_MS: Final = json_reading.DAYS.stop * json_reading.MILLISECONDS_PER_DAY
 
@@ -201,7 +202,7 @@ class RowDecoder:
                 marked = self._run(database, chunks, table, is_rewritten=False)
             if marked and sum(reader.rewrite(marked) for reader in readers):
                 marked = self._run(database, chunks, table, is_rewritten=True)
-            readable = f"SELECT * EXCLUDE (_faults) FROM {table} WHERE _faults = 0"
+            readable = f"SELECT * EXCLUDE ({_FAULTS}) FROM {table} WHERE {_FAULTS} = 0"
             database.execute(f"CREATE OR REPLACE TEMP VIEW {quote_name(into)} AS {readable}")
             if not marked:
                 return UnreadableRecords()
@@ -225,8 +226,8 @@ class RowDecoder:
         database.execute(f"CREATE OR REPLACE TEMP TABLE {table} AS {self._select(source, is_rewritten=is_rewritten)}")
         for name in inputs:
             database.unregister(name)
-        found = database.execute(f"SELECT ROWPARTITION, ROWOFFSET, _faults FROM {table} WHERE _faults > 0").fetchall()
-        faults = {(partition, offset): fault for partition, offset, fault in found}
+        found = database.execute(f"SELECT ROWPARTITION, ROWOFFSET, {_FAULTS} FROM {table} WHERE {_FAULTS} > 0")
+        faults = {(partition, offset): fault for partition, offset, fault in found.fetchall()}
         return [
             _MarkedRow(index, row, faults[position])
             for index, chunk in enumerate(chunks if faults else ())
@@ -250,7 +251,7 @@ class RowDecoder:
         texts, fields = key.text_sql() + value.text_sql(), key.fields_sql() + value.fields_sql()
         for stage in (texts, fields, key.columns_sql() + value.columns_sql(), times):
             source = f"SELECT {', '.join(['*', *stage])} FROM ({source})"
-        return f"SELECT {', '.join(outputs)}, CAST({' + '.join(faults)} AS TINYINT) AS _faults FROM ({source})"
+        return f"SELECT {', '.join(outputs)}, CAST({' + '.join(faults)} AS TINYINT) AS {_FAULTS} FROM ({source})"
 
     def _alias(self, column: SqlColumn) -> str:
         return (self._key if column.is_key else self._value).alias(column)
