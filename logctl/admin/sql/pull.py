@@ -102,9 +102,8 @@ def chunks_with_keys(
 
 
 def _is_hashed(relation: SqlRelation, chunk: RecordChunk, partition_count: int) -> bool:
-    rows = np.flatnonzero(chunk.keys.is_present)
-    rows = rows[:: len(rows) // _CHECKED_KEYS + 1]
-    placed = zip(_rows(chunk.keys, rows), chunk.partitions[rows].tolist(), strict=True)
+    is_checked = chunk.keys.is_present & (np.arange(chunk.rows) % (chunk.rows // _CHECKED_KEYS + 1) == 0)
+    placed = zip(chunk.keys.selected(is_checked).to_list(), chunk.partitions[is_checked].tolist(), strict=True)
     return all(topic_partition(relation, key, partition_count) == partition for key, partition in placed)
 
 
@@ -114,10 +113,9 @@ def _selected(relation: SqlRelation, chunk: RecordChunk, keys: set[bytes]) -> It
         yield chunk
         return
     suffix_bytes = 0 if relation.window_size_ms is None else WINDOW_BYTES
-    rows = np.flatnonzero(np.logical_or.reduce([_has_key(chunk.keys, key, suffix_bytes) for key in keys]))
-    if len(rows):
-        payloads = (BinaryColumn.from_list(_rows(column, rows)) for column in (chunk.keys, chunk.values))
-        yield RecordChunk(chunk.partitions[rows], chunk.offsets[rows], chunk.timestamps_ms[rows], *payloads)
+    is_wanted = np.logical_or.reduce([_has_key(chunk.keys, key, suffix_bytes) for key in keys])
+    if is_wanted.any():
+        yield chunk.selected(is_wanted)
 
 
 def _has_key(keys: BinaryColumn, key: bytes, suffix_bytes: int) -> NDArray[np.bool_]:
@@ -130,8 +128,3 @@ def _has_key(keys: BinaryColumn, key: bytes, suffix_bytes: int) -> NDArray[np.bo
     matches[:] = False
     matches[rows] = True
     return matches
-
-
-def _rows(column: BinaryColumn, rows: NDArray[np.intp]) -> list[bytes | None]:
-    spans = zip(column.bounds[rows].tolist(), column.bounds[rows + 1].tolist(), column.is_present[rows], strict=True)
-    return [column.data[start:end].tobytes() if is_present else None for start, end, is_present in spans]
