@@ -29,6 +29,7 @@ EXCUSED = {
         ("connect run", "connect plugin install", "connect plugin list", "connect plugin remove"),
         OF_THIS_MACHINE + "tests/services",
     ),
+    **dict.fromkeys(("sql run", "flink run"), OF_THIS_MACHINE + "tests/sql"),
     "registry run": OF_THIS_MACHINE + "tests/registry",
     "engine install": OF_THIS_MACHINE + "tests/cli/test_engine.py",
     "engine list": OF_THIS_MACHINE + "tests/cli/test_engine.py",

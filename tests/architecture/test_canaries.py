@@ -23,6 +23,7 @@ from support.scripted import ScriptedCluster
 
 from logctl.cli.main import main
 from logctl.cli.shell.exits import Exit
+from logctl.jvm.flink_jars import FLINK_VERSION
 from logctl.services.connect import KAFKA_VERSION
 from logctl.wire import errors
 from logctl.wire.api import API, BY_NAME
@@ -170,13 +171,14 @@ def home(tmp_path: Path, cluster: ScriptedCluster, monkeypatch: pytest.MonkeyPat
 
 
 def _install_failing_worker(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """`connect run` then downloads nothing, and ends after its login."""
+    """`connect run` and `flink run` then download nothing, and end after their login."""
     java = folder / "jdk" / "bin" / "java"
     java.parent.mkdir(parents=True)
     java.write_text("""#!/bin/sh\necho 'openjdk version "21.0.2"' >&2\n[ "$1" = -version ]\n""")
     java.chmod(0o755)
     monkeypatch.setenv("JAVA_HOME", str(folder / "jdk"))
     (folder / "written/XDG_DATA_HOME/logctl/apache" / KAFKA_VERSION / "lib").mkdir(parents=True)
+    (folder / "written/XDG_DATA_HOME/logctl/flink" / FLINK_VERSION / "lib").mkdir(parents=True)
 
 
 def _secret(path: Path, text: str) -> None:
@@ -225,6 +227,7 @@ def test_no_refused_login_shows_the_password(
     command: Command, home: Path, cluster: ScriptedCluster, capfd: pytest.CaptureFixture[str], monkeypatch
 ) -> None:
     monkeypatch.setattr("logctl.cli.local.engine.jars_of", lambda *arguments: [])  # `connect run` would start java
+    monkeypatch.setattr("logctl.jvm.jdk.jdk", lambda *arguments: None)  # and so would `flink run`
     refusal = SaslAuthenticateResponse(error_code=errors.SASL_AUTHENTICATION_FAILED, error_message="no")
     cluster.answer("SaslAuthenticate", lambda request, version: refusal)
     code, said = run(command.line(), capfd)

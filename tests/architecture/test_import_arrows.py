@@ -128,7 +128,7 @@ FOLDERS = {
         "record": "shell",
         "service": "shell",
         "shell": "completion",
-        "sql": "shell",
+        "sql": "service shell",
         "topic": "shell",
     },
     "logctl.engine": {

@@ -18,7 +18,10 @@ ODD = (
     ("\N{LATIN SMALL LETTER E WITH ACUTE}\x1b[1m",),
 )
 OF_THIS_MACHINE = ("logctl up", "logctl down", "logctl engine", "logctl node st", "logctl node format")
-LONG = ("logctl record perf", "logctl compact watch", "logctl registry run", "logctl connect run", "logctl sql run")
+LONG = (
+    "logctl record perf", "logctl compact watch", "logctl registry run", "logctl connect run", "logctl sql run",
+    "logctl flink run",
+)  # fmt: skip
 TALKING = [one for one in commands() + replaced_commands() if not one.path.startswith((*OF_THIS_MACHINE, *LONG))]
 
 
