@@ -108,7 +108,8 @@ def checkpoint_of(offsets: Mapping[TopicPartition, CommittedOffset]) -> QueryChe
         }
         fields = {name: head[name] for name in QueryCheckpoint._fields}
         fields |= {"totals": QueryTotals(**head["totals"]), "fingerprint": StateFingerprint(*head["fingerprint"])}
-        checkpoint = QueryCheckpoint(**fields | {"partitions": partitions})
+        fields["partitions"] = partitions
+        checkpoint = QueryCheckpoint(**fields)
     except NewerCheckpoint:
         raise
     except (ValueError, TypeError, KeyError, RecursionError):

@@ -122,8 +122,11 @@ class QuerySupervisor:
             return
         if error is not None and not self._service.was_ready and _ends_start(error):
             raise error
-        error = error and _explained(error)
-        self._service.report_problem(error and Problem(error.message, error.hint or "the service keeps trying"))
+        problem = None
+        if error is not None:
+            error = _explained(error)
+            problem = Problem(error.message, error.hint or "the service keeps trying")
+        self._service.report_problem(problem)
         if error is None and not self._service.was_ready and self._election.leader is not None:
             self._service.ready()
 
