@@ -30,7 +30,7 @@ FETCH_BYTES: Final = 8 << 20
 _LEAST_BYTES: Final = 1100 << 10
 """Asked of one leader or partition, however many share `fetch_bytes`: a batch of the usual largest size fits."""
 _POLL_BYTES: Final = 8 << 20
-"""Unpacked. A poll exceeds this by one batch at most."""
+"""Unpacked. A poll exceeds this, or a larger `fetch_bytes`, by one batch at most."""
 _LONGEST_WAIT_S: Final = 0.5
 _SMALLEST_RECORD_BYTES: Final = 7
 
@@ -242,7 +242,7 @@ class ChunkReader(Consumer):
     def _take_chunks(self) -> list[tuple[str, RecordChunk]]:
         unpacked: dict[str, list[UnpackedBatch]] = {}
         reached: dict[TopicPartition, int] = {}
-        left_bytes = _POLL_BYTES
+        left_bytes = max(_POLL_BYTES, self.fetch_bytes)
         for queued in [queued for queued in self._queue if queued.partition[0] not in self._paused]:
             partition = queued.partition
             while queued.batches and left_bytes > 0:

@@ -101,7 +101,7 @@ def chunk_of(
     """The wanted records of the batches. Keys or values that are not asked for are empty, or null where the record's
     are. `pads_json`: values that begin with `{` may have spaces appended, which saves a copy. Raises InvalidRecord."""
     partitions, headers, payloads, since, until = zip(*batches, strict=True)
-    columns = record_columns.read(payloads, [header.count for header in headers], is_writable=pads_json)
+    columns = record_columns.read(payloads, [header.count for header in headers], is_text=pads_json)
     value, value_length, header_section = record_columns.value_positions(columns)
     data = np.frombuffer(columns.data, np.uint8)
     timestamps_ms = columns.of_batches([header.base_timestamp for header in headers]) + columns.since

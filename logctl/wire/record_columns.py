@@ -32,6 +32,7 @@ _FEWEST_MARKED: Final = 200
 _MOST_MARKS: Final = 20
 """For each record, so that looking at all of them takes less time than a loop."""
 _SMALLEST_RECORD_BYTES: Final = 7
+_BLOCK_BYTES: Final = 512 << 10
 _TOP_BIT_CLEAR: Final = (1 << 63) - 1
 _TOO_LONG: Final = "A number in a record takes more than ten bytes"
 
@@ -60,17 +61,20 @@ class Columns(NamedTuple):
         return np.repeat(np.asarray(values, np.int64), counts)
 
 
-def read(payloads: Sequence[bytes | memoryview], counts: Sequence[int], *, is_writable: bool = False) -> Columns:
-    """The records of batches, given without compression and header; each has one at least. `is_writable`: `data` is a
-    bytearray. Raises InvalidRecord."""
-    joined = cast("bytes", (bytearray() if is_writable else b"").join([*payloads, PADDING]))
+def read(payloads: Sequence[bytes | memoryview], counts: Sequence[int], *, is_text: bool = False) -> Columns:
+    """The records of batches, given without compression and header; each has one at least. `is_text`: the values
+    are likely to be text, which is quicker to scan; `data` is a bytearray then, for the caller to overwrite.
+
+    Raises InvalidRecord."""
+    joined = cast("bytes", (bytearray() if is_text else b"").join([*payloads, PADDING]))
     data = np.frombuffer(joined, np.uint8)
     ends = np.cumsum([len(one) for one in payloads], dtype=np.int64)
     begins = np.concatenate(([0], ends[:-1]))
     last_rows = np.cumsum(counts, dtype=np.int64)
     first_rows = last_rows - counts
     try:
-        start = _starts(data, begins, ends, first_rows, np.asarray(counts, np.int64))
+        guessed = _starts_among_text(data, begins, first_rows, int(last_rows[-1])) if is_text else None
+        start = _starts(data, begins, ends, first_rows, np.asarray(counts, np.int64)) if guessed is None else guessed
         end = np.append(start[1:], 0)
         end[last_rows - 1] = ends
         _, at = _numbers(data, start)
@@ -141,26 +145,42 @@ def _starts(data: Bytes, begins: Numbers, ends: Numbers, first_rows: Numbers, co
     return starts
 
 
+def _starts_among_text(data: Bytes, begins: Numbers, first_rows: Numbers, count: int) -> Numbers | None:
+    """Where each record begins, for all batches at once; None if keys, values or headers are in the way.
+
+    Text has no zeros, so a zero with a possible length in front of it is the attributes of a record. The guess is
+    proven if each record ends where the next one begins."""
+    end = len(data) - len(PADDING)
+    found = []
+    for begin in range(1, end, _BLOCK_BYTES):
+        marks = np.flatnonzero(data[begin : min(end, begin + _BLOCK_BYTES)] == 0) + (begin - 1)
+        if len(marks) > _BLOCK_BYTES // 4:
+            return None
+        marks = marks[data.take(marks) != 0]
+        marks -= data.take(marks - 1) >= 0x80  # before the first byte lies the padding
+        first_bytes = data.take(marks)
+        advances = _ADVANCES.take(np.multiply(data[1:].take(marks), 256, dtype=np.int64) + first_bytes)
+        is_possible = (advances >= _SMALLEST_RECORD_BYTES) & (first_bytes & 1 == 0)
+        found.append((marks[is_possible], advances[is_possible]))
+    if sum(len(marks) for marks, _ in found) != count:
+        return None
+    starts, advances = (np.concatenate(parts) for parts in zip(*found, strict=True))
+    is_proven = (starts + advances == np.append(starts[1:], end)).all() and (starts[first_rows] == begins).all()
+    return starts if is_proven else None
+
+
 def _starts_in(data: Bytes, count: int) -> Numbers:
     """Where each record of one batch begins. Raises InvalidRecord, IndexError.
 
     In front of a record's attributes, which are 0, lies its length. So each zero may mark a record, and each mark leads
-    to the next one by the length. Marks are followed from the first one, twice as many in each round. Among JSON
-    values that is seldom needed: the marks with a possible length are the records already.
+    to the next one by the length. Marks are followed from the first one, twice as many in each round.
     """
     marks = np.flatnonzero(data[1:] == 0)
     if count < _FEWEST_MARKED or len(marks) > _MOST_MARKS * count:
         return _walk(data.tobytes(), count)
-    marks -= (marks > 0) & (data.take(marks - 1) >= 0x80)
-    first_bytes = data.take(marks)
-    advances = _ADVANCES.take(np.multiply(data[1:].take(marks), 256, dtype=np.int64) + first_bytes)
-    ends = marks + advances
-    likely = np.flatnonzero((advances >= _SMALLEST_RECORD_BYTES) & (first_bytes & 1 == 0))
-    if len(likely) == count:
-        starts, behind = marks[likely], ends[likely]
-        if starts[0] == 0 and behind[-1] == len(data) and (starts[1:] == behind[:-1]).all():
-            return starts
+    marks -= (marks > 0) & (data[marks - 1] >= 0x80)
     marks = np.append(marks, len(data))
+    ends = marks[:-1] + _ADVANCES[np.multiply(data[marks[:-1] + 1], 256, dtype=np.int64) + data[marks[:-1]]]
     following = np.minimum(np.searchsorted(marks, ends), len(marks) - 1)
     following[marks[following] != ends] = len(marks) - 1
     following = np.append(following, len(marks) - 1)

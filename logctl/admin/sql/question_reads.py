@@ -13,7 +13,7 @@ import numpy as np
 
 from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.masking import chunk_masker
-from logctl.client.chunk_reader import FETCH_BYTES, ChunkReader, OffsetsGone
+from logctl.client.chunk_reader import ChunkReader, OffsetsGone
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
 from logctl.client.positions import Position, PositionKind, Range, TopicPartition, ranges, resolve
@@ -31,6 +31,8 @@ TopicSpans = Mapping[TopicPartition, Range]
 
 _FIRST_FETCH_BYTES: Final = 64 << 10
 """Raised with each poll, so that a question with LIMIT fetches little."""
+_FETCH_BYTES: Final = 16 << 20
+"""DuckDB plans a query for each chunk, which takes as long as converting a MiB."""
 _POLL_S: Final = 0.2
 _KEPT_BLOCK_BYTES: Final = 31 << 20
 
@@ -158,7 +160,7 @@ class QuestionReads:
                 polled = reader.poll(_POLL_S)
                 if not is_sample:
                     self.offsets_read += sum(reader.positions.values()) - before
-                    reader.fetch_bytes = min(FETCH_BYTES, 16 * reader.fetch_bytes)
+                    reader.fetch_bytes = min(_FETCH_BYTES, 16 * reader.fetch_bytes)
                 for _, chunk in polled:
                     if self._masked is None:
                         yield MaskedChunk(chunk, None)

@@ -339,9 +339,10 @@ def _field_texts(fields: list[str], as_text: set[str]) -> tuple[str, dict[str, s
 
 def _first_bytes(column: BinaryColumn) -> NDArray[np.int16]:
     """-1 for a row that is null or empty."""
-    first = np.full(len(column.is_present), -1, np.int16)
-    has_bytes = np.diff(column.bounds) > 0
-    first[has_bytes] = column.data[column.bounds[:-1][has_bytes]]
+    if not len(column.data):
+        return np.full(len(column.is_present), -1, np.int16)
+    first = column.data.take(column.bounds[:-1], mode="clip").astype(np.int16)
+    first[column.bounds[1:] == column.bounds[:-1]] = -1
     return first
 
 
