@@ -49,24 +49,25 @@ def cpu_s(query: SteppedQuery, events: list[OracleEvent]) -> float:
     return time.process_time() - started_s
 
 
-def measure(select: str, keys: int, records: int) -> tuple[float, float]:
-    """The records per CPU second while the state is filled, and the median of the small steps in ms."""
+def measure(select: str, sizes: tuple[int, ...], records: int) -> list[float]:
+    """The median step in ms for each number of keys. The steps alternate, so that other load affects all sizes."""
     plan = plan_of_text(f"CREATE {'TABLE' if 'GROUP BY' in select else 'STREAM'} result AS {select}")
     topics = [relation.topic for relation in plan.inputs]
     rng = random.Random(1)
     with tempfile.TemporaryDirectory() as folder:
-        query = SteppedQuery(plan, Path(folder), file=Path(folder, "state.duckdb"))
-        fill_s = sum(
-            cpu_s(query, [event(topics[-1], n, START_MS) for n in range(first, min(first + FILL_RECORDS, keys))])
-            for first in range(0, keys, FILL_RECORDS)
-        )
-        query.database.execute("CHECKPOINT")
-        steps_s = [
-            cpu_s(query, [event(topics[n % len(topics)], rng.randrange(keys), START_MS + step) for n in range(records)])
-            for step in range(STEPS)
-        ]
-        query.database.close()
-    return keys / fill_s, statistics.median(steps_s) * 1000
+        queries = {keys: SteppedQuery(plan, Path(folder, str(keys)), file=Path(folder, f"{keys}.db")) for keys in sizes}
+        steps_s: dict[int, list[float]] = {keys: [] for keys in sizes}
+        for keys, query in queries.items():
+            for first in range(0, keys, FILL_RECORDS):
+                query.step([event(topics[-1], n, START_MS) for n in range(first, min(first + FILL_RECORDS, keys))])
+            query.database.execute("CHECKPOINT")
+        for step in range(STEPS):
+            for keys, query in queries.items():
+                events = [event(topics[n % len(topics)], rng.randrange(keys), START_MS + step) for n in range(records)]
+                steps_s[keys].append(cpu_s(query, events))
+        for query in queries.values():
+            query.database.close()
+    return [statistics.median(steps_s[keys]) * 1000 for keys in sizes]
 
 
 def main() -> None:
@@ -76,10 +77,9 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=100, help="records in a step")
     arguments = parser.parse_args()
     for name in arguments.queries:
-        _, small_ms = measure(QUERIES[name], arguments.keys, arguments.records)
-        rate, large_ms = measure(QUERIES[name], arguments.keys * 10, arguments.records)
+        small_ms, large_ms = measure(QUERIES[name], (arguments.keys, arguments.keys * 10), arguments.records)
         verdict = "met" if large_ms <= GOAL_RATIO * small_ms else "missed"
-        print(f"{name:12} {small_ms:6.1f} ms, tenfold {large_ms:6.1f} ms: {verdict}; {rate:,.0f} new keys/s")
+        print(f"{name:12} {small_ms:6.1f} ms, tenfold {large_ms:6.1f} ms: {verdict}")
 
 
 if __name__ == "__main__":

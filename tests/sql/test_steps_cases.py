@@ -8,6 +8,7 @@ from support.sql_oracle import OracleEvent
 from support.sql_steps import SteppedQuery, plan_of_text
 
 from logctl.errors import UsageError
+from logctl.sql.continuous import keyed_state
 from logctl.sql.continuous.pipeline import QueryPipeline
 from logctl.sql.continuous.plan import TimeWindow
 from logctl.sql.database import open_database
@@ -199,6 +200,15 @@ def test_nested_values_are_grouped_and_kept(start, tmp_path):
     query.rows(row("k", s={"a": None, "b": [1, None]}, m={"x": 1}))
     query.reopen()
     assert query.rows(row("k", s={"b": [1, None]})) == [({"A": None, "B": [1, None]}, 2, {"x": 1})]
+
+
+def test_groups_with_the_same_hash_stay_apart(start, monkeypatch):
+    monkeypatch.setattr(keyed_state, "SMALL_STATE_ROWS", 0)
+    monkeypatch.setattr(keyed_state, "key_hash", lambda columns: "hash(0)")
+    query = start("SELECT id, COUNT(*) AS n FROM orders GROUP BY id EMIT CHANGES")
+    query.rows(order(0, key="a"), order(0, key="b"))
+    assert query.rows(order(1, key="a")) == [("a", 2)]
+    assert query.rows(order(2, key="b")) == [("b", 2)]
 
 
 def test_state_of_another_hash_function_is_found(start, tmp_path):

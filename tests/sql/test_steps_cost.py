@@ -60,6 +60,7 @@ def test_small_step_scans_no_large_state(name, tmp_path):
     query.pipeline = QueryPipeline(query.database, plan, None)
     query.step(events(KEYS, 0))
     query.step(events(KEYS, 1000))
+    query.step(events(3, 1250))
     assert query.database.scanned_rows >= KEYS
 
     query.database.scanned_rows = 0
