@@ -6,7 +6,7 @@ A check may reject a value that fits, since `FieldShape` then decides. It never 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 import numpy as np
@@ -28,6 +28,14 @@ def transformed(text: str, types: str | Mapping[str, str] | list[str]) -> str:
 def has_only_names(document: str, names: Iterable[str]) -> str:
     known = f"CAST(CAST({quote_text(json.dumps(list(names)))} AS JSON) AS VARCHAR[])"
     return f"list_has_all({known}, json_keys({document}))"
+
+
+def has_no_new_spelling(document: str, lower_names: Collection[str], known: Iterable[str]) -> str:
+    """Whether each name of the document that is among `lower_names`, in any case, is spelt as a known one."""
+    wanted = ", ".join(map(quote_text, sorted(lower_names)))
+    spellings = ", ".join(quote_text(name) for name in known if name.lower() in lower_names)
+    check = f"NOT list_contains([{wanted}]::VARCHAR[], lower(k)) OR list_contains([{spellings}]::VARCHAR[], k)"
+    return _all(f"json_keys({document})", "k", check)
 
 
 def converted(text: str, shape: FieldShape) -> str:

@@ -43,7 +43,7 @@ class TopicFields:
         self.has_too_many = False
         """There are more than MOST_FIELDS fields; further ones are noted only if the question names them."""
         self._names = frozenset(names)
-        self._lower_names = frozenset(name.lower() for name in names)
+        self.lower_names = frozenset(name.lower() for name in names)
         self._schema_types: dict[str, str | None] = {}
         self._has_plain_json = False
 
@@ -69,7 +69,7 @@ class TopicFields:
         return not self._has_plain_json and all(self._schema_types.get(field) for field in self.shapes)
 
     def _new_shape(self, field: str) -> FieldShape | None:
-        if len(self.shapes) >= MOST_FIELDS and field.lower() not in self._lower_names:
+        if len(self.shapes) >= MOST_FIELDS and field.lower() not in self.lower_names:
             self.has_too_many = True
             return None
         return self.shapes.setdefault(field, FieldShape())
@@ -100,12 +100,12 @@ class TopicFields:
                 f"the values of topic {self.topic} have more than {MOST_FIELDS:,} different fields",
                 "name the columns instead of *, or select _value",
             )
-        return [column for column in self.all_columns() if self.needs_all or column.name.lower() in self._lower_names]
+        return [column for column in self.all_columns() if self.needs_all or column.name.lower() in self.lower_names]
 
     def record_columns(self) -> list[str]:
         """Those of RECORD_COLUMNS that the question needs. `*` has `_value` only if there are no fields."""
         in_star = (*_IN_STAR, *(() if self.shapes else ("_value",))) if self.needs_all else ()
-        return [name for name in RECORD_COLUMNS if name in self._lower_names or name in in_star]
+        return [name for name in RECORD_COLUMNS if name in self.lower_names or name in in_star]
 
     def unseen_names(self) -> list[str]:
         """Names in the question that are no column so far: aliases, other tables' columns, or fields yet to come."""
@@ -115,8 +115,8 @@ class TopicFields:
     def remarks(self) -> list[str]:
         """About the needed columns whose name or type may surprise."""
         columns = self.all_columns()
-        needed = [column for column in columns if self.needs_all or column.name.lower() in self._lower_names]
-        needed_names = {name.lower() for column in needed for name in (column.field, column.name)} | self._lower_names
+        needed = [column for column in columns if self.needs_all or column.name.lower() in self.lower_names]
+        needed_names = {name.lower() for column in needed for name in (column.field, column.name)} | self.lower_names
         remarks = [
             f"field {column.field!r} is the column {column.name}, because SQL cannot tell its name from another"
             for column in columns

@@ -245,7 +245,8 @@ class TopicRows:
         as_text = {column.field for column in layout.fields if column.type == "VARCHAR"}
         as_text -= {field for field in as_text if shapes[field].form != "VARCHAR"}
         unseen = [name for name in self.fields.unseen_names() if name not in shapes]
-        parsed, texts = _field_texts([*(column.field for column in layout.fields), *unseen], as_text)
+        parsed, extractions = _field_texts([*(column.field for column in layout.fields), *unseen], as_text)
+        texts = {field: f"t{number}" for number, field in enumerate(extractions)}
         values, checks = [], [f"{texts[name]} IS NULL" for name in unseen]
         for column in layout.fields:
             text, shape = texts[column.field], shapes[column.field]
@@ -266,22 +267,28 @@ class TopicRows:
         guard = "" if level is _Checks.QUICK else "try"
         rows = f"SELECT *, {guard}(decode(document)) AS json_text FROM chunk"
         rows = f"SELECT *, {guard}({parsed}) AS parsed FROM ({rows})"
+        extracted = "".join(f", {extractions[field]} AS {text}" for field, text in texts.items())
+        rows = f"SELECT * EXCLUDE (parsed), parsed IS NULL AS is_broken{extracted} FROM ({rows})"
         named = "".join(f", {value} AS c{number}" for number, value in enumerate(values))
         outputs = "".join(f", c{number}" for number in range(len(values))) + self._more_columns
         return f"SELECT CAST({mark} AS TINYINT) AS mark{outputs} FROM (SELECT *{named} FROM ({rows}))"
 
     def _mark(self, level: _Checks, fits: str, is_complete: str) -> str:
         is_object = "starts_with(json_text, '{')"
-        cases = [("document IS NULL", _FITS), ("parsed IS NULL", _UNREADABLE)]
+        cases = [("document IS NULL", _FITS), ("is_broken", _UNREADABLE)]
         if level is _Checks.QUICK:
             cases.append((f"{is_object} AND {fits} AND {is_complete}", _FITS))
         else:
+            fields = self.fields
+            has_known_names = field_sql.has_only_names("json_text", fields.shapes)
+            if level is _Checks.THOROUGH or fields.has_too_many:
+                has_known_names = field_sql.has_no_new_spelling("json_text", fields.lower_names, fields.shapes)
             cases += [
                 (f"NOT {is_object} AND NOT regexp_matches(json_text, '^\\s*[{{]')", _UNREADABLE),
                 (f"NOT ({fits})", _SUSPECT),
                 (f"CASE WHEN is_long = 1 THEN NOT {field_sql.has_only_doubles('json_text')} END", _SUSPECT),
                 (is_complete if level is _Checks.THOROUGH else "false", _FITS),
-                (field_sql.has_only_names("json_text", self.fields.shapes), _FITS),
+                (has_known_names, _FITS),
             ]
         return f"CASE {' '.join(f'WHEN {case} THEN {mark}' for case, mark in cases)} ELSE {_SUSPECT} END"
 
