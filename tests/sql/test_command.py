@@ -148,7 +148,7 @@ class TestChanges:
         assert {"PLANNED", "DERIVED"} <= set(sql("SHOW STREAMS", "-o", "name").out.split())
 
     def test_a_syntax_error_anywhere_stops_a_script_before_its_first_change(self, sql):
-        assert "statement 2: " in sql(f"{stream('early')}; CREATE STREAM", code=2).err
+        assert "statement 3: " in sql(f"{stream('early')}; SELECT 1; CREATE STREAM", code=2).err
         assert "EARLY" not in sql("SHOW STREAMS").out
 
     def test_read_only_refuses_changes_and_answers_questions(self, sql):
