@@ -43,9 +43,9 @@ class RunningFlink(NamedTuple):
 
     @contextmanager
     def session(self, settings: Mapping[str, str] | None = None) -> Iterator[FlinkSession]:
-        with closing(JsonService("Flink", [self.url])) as service:
-            with FlinkSession(service, settings or {}, Deadline(60)) as session:
-                yield session
+        service = JsonService("Flink", [self.url])
+        with closing(service), FlinkSession(service, settings or {}, Deadline(60)) as session:
+            yield session
 
     def cpu_s(self) -> float:
         """The CPU time that the JVM has used."""

@@ -108,8 +108,9 @@ class FlinkSession:
         response = self._service.call(method, path, deadline, body)
         errors = response.document.get("errors") if isinstance(response.document, dict) else None
         if not response.ok and isinstance(errors, list) and response.status != 404:
+            cause = self._concealed(decisive_cause("\n".join(map(str, errors))))
             raise OperationFailed(
-                f"Flink failed: {decisive_cause(self._concealed(chr(10).join(map(str, errors))))}",
+                f"Flink failed: {cause[:_REASON_CHARACTERS]}{'...' * (len(cause) > _REASON_CHARACTERS)}",
                 f"the log of the gateway at {self._service.url} has the details (if local: `logctl service logs`)",
             )
         if not response.ok or not isinstance(response.document, dict):
@@ -149,5 +150,4 @@ def decisive_cause(trace: str) -> str:
     """The innermost exception of a Java stack trace that has a message."""
     causes = [(name.rpartition(".")[2], message.strip()) for name, message in _CAUSE.findall(trace)]
     name, message = next((cause for cause in reversed(causes) if cause[1]), causes[-1] if causes else ("", ""))
-    text = f"{message} ({name})" if message else name or trace.strip().partition("\n")[0]
-    return text if len(text) <= _REASON_CHARACTERS else f"{text[:_REASON_CHARACTERS]}..."
+    return f"{message} ({name})" if message else name or trace.strip().partition("\n")[0]

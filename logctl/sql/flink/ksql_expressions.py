@@ -82,6 +82,8 @@ class KsqlTranslator(FlinkTranslator):
             raise unsupported(f"CAST from {family(source)} to {ksql_type_name(target)}")
         if (source, target) == ("TIMESTAMP", "VARCHAR"):
             return f"REPLACE({cast(value, target)}, ' ', 'T')"
+        if (source, target) == ("TIMESTAMP", "DATE"):  # Flink rounds towards 1970
+            value = f"FLOOR({value} TO DAY)"
         if source == "VARCHAR":
             if target in type_rules.INTEGER_TYPES:  # Flink would cut off a fraction
                 value = f"CASE WHEN POSITION('.' IN {value}) = 0 THEN {value} END"

@@ -211,14 +211,21 @@ class _QueryStages:
         )
 
     def _stream_join(self, join: StreamJoin) -> str:
-        left, right = (self._select(side, self._sources[side].event_time(join.grace_ms)) for side in "lr")
-        keys = f"{self._sql(join.left_key)} = {self._sql(join.right_key)}"
-        span = f"{right} BETWEEN {left} - {interval(join.before_ms)} AND {left} + {interval(join.after_ms)}"
-        inputs = []
-        for side, reach_ms in (("l", join.after_ms), ("r", join.before_ms)):
-            in_time = f"{self._stream_time_ms(side)} <= {self._source_column(side, 'ROWTIME')}"
-            inputs.append(f"(SELECT * FROM {self._input(side)} WHERE {in_time} + {reach_ms + join.grace_ms}) AS {side}")
-        return f"{inputs[0]}\n{join.kind} JOIN {inputs[1]} ON {keys} AND {span}"
+        """A row can be joined until stream time has passed the end of its span by the grace period."""
+        left, right = (self._select(side, self._sources[side].event_time(join.grace_ms + 1)) for side in "lr")
+        open_until = {
+            side: f"{self._source_column(side, 'ROWTIME')} + {reach_ms + join.grace_ms}"
+            for side, reach_ms in (("l", join.after_ms), ("r", join.before_ms))
+        }
+        arrival = {side: self._stream_time_ms(side) for side in "lr"}
+        conditions = [
+            f"{self._sql(join.left_key)} = {self._sql(join.right_key)}",
+            f"{right} BETWEEN {left} - {interval(join.before_ms)} AND {left} + {interval(join.after_ms)}",
+            f"{arrival['l']} <= {open_until['r']}",
+            f"{arrival['r']} <= {open_until['l']}",
+        ]
+        inputs = [f"(SELECT * FROM {self._input(s)} WHERE {arrival[s]} <= {open_until[s]}) AS {s}" for s in "lr"]
+        return f"{inputs[0]}\n{join.kind} JOIN {inputs[1]} ON {' AND '.join(conditions)}"
 
     def _groups(self) -> str:
         plan = self._plan

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -24,6 +25,7 @@ from logctl.sql.flink.queries import COMMON_SETTINGS, FlinkProgram
 from logctl.sql.flink.question_expressions import QuestionTranslator
 from logctl.sql.flink.results import as_text
 from logctl.sql.flink.sources import FlinkSource, TopicReading
+from logctl.sql.flink.spellings import FieldSpellings
 from logctl.sql.flink.syntax import cast, flink_name, unsupported
 from logctl.sql.ksql import type_rules
 
@@ -153,12 +155,21 @@ def _definitions(name: str, table: str, given: QuestionInput, used: set[str], co
     values = []
     for column in sorted(used) or ["_offset"]:
         if column in declared:
+            if not relation.name:
+                _check_field(declared[column], given.reading.values)
             value = source.column(declared[column])
         else:
             value = cast(source.key() if column == "_key" else source.metadata(column[1:]), RECORD_COLUMNS[column])
         values.append(f"{value} AS {flink_name(column)}")
     view = f"CREATE TEMPORARY VIEW {flink_name(name)} AS SELECT {', '.join(values)} FROM {table}"
     return [source.definition(connection.options()), view]
+
+
+def _check_field(column: str, spellings: FieldSpellings) -> None:
+    """A field whose name SQL cannot tell from another has a numbered column, which is no field for Flink."""
+    seen = spellings.seen(column)
+    if len(seen) > 1 or (not seen and spellings.seen(re.sub(r"_\d+$", "", column))):
+        raise unsupported(f"the column {column}, whose field cannot be told from another by its name,")
 
 
 def _with_lower_fields(type_: str) -> str:
