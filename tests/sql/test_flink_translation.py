@@ -154,6 +154,8 @@ def test_a_question_has_the_columns_of_duckdb_and_reads_only_the_used_fields() -
         ("SELECT DISTINCT ON (n) name FROM t", "ON in DISTINCT"),
         ("SELECT n FROM t USING SAMPLE 5", "SAMPLE in SELECT"),
         ("SELECT n FROM t LIMIT 10%", "in LIMIT"),
+        ("SELECT n FROM t ORDER BY n OFFSET 1", "OFFSET without LIMIT"),
+        ("SELECT n FROM t ORDER BY ALL", "ALL in this place"),
         ("SELECT max(n, 3) FROM t", "in MAX"),
         ("SELECT n FROM t GROUP BY ROLLUP (n)", "ROLLUP"),
         ("SELECT a.n FROM t a ANTI JOIN t b ON a.n = b.n", "ANTI JOIN"),

@@ -64,7 +64,7 @@ def service_named(name: str) -> services.LocalService:
 
 
 def jvm_pids(name: str) -> list[int]:
-    lines = (line for line in log_of(name).splitlines() if "Started the worker's JVM" in line)
+    lines = (line for line in log_of(name).splitlines() if "'s JVM (process" in line)
     return [int(line.rpartition(" ")[2].rstrip(")")) for line in lines]
 
 

@@ -111,10 +111,10 @@ def _await_start(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -
     deadline.renew()
     stop_query(cluster, query, deadline)
     if has_failed:
-        raise OperationFailed(f"the Flink job of query {query.id} failed while it was starting", _LOG_HINT)
+        raise OperationFailed(f"the Flink job of query {query.id} failed while it was starting; {_LOG_HINT}")
     raise OperationFailed(
-        f"the Flink job of query {query.id} did not start in time, and was stopped",
-        f"check that Flink has a free task slot and reaches the brokers; {_LOG_HINT}",
+        f"the Flink job of query {query.id} did not start in time, and was stopped; {_LOG_HINT}",
+        "check that Flink has a free task slot and reaches the brokers",
     )
 
 

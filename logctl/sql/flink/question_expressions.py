@@ -37,6 +37,8 @@ class QuestionTranslator(FlinkTranslator):
 
     def order_and_limit(self, query: exp.Expr) -> str:
         text = f" ORDER BY {self._list(order.expressions)}" if (order := query.args.get("order")) else ""
+        if query.args.get("offset") and not query.args.get("limit"):
+            raise unsupported("OFFSET without LIMIT")
         for word in ("limit", "offset"):
             if (clause := query.args.get(word)) is not None:
                 _only(clause, ("expression",))
@@ -98,6 +100,9 @@ class QuestionTranslator(FlinkTranslator):
     def _of_subquery(self, node: exp.Subquery) -> str:
         _only(node, ("this", "alias"))
         return f"({self.sql(node.this)})" + (f" AS {flink_name(node.alias)}" if node.alias else "")
+
+    def _of_var(self, node: exp.Var) -> str:
+        raise unsupported(f"{node.name.upper()} in this place")
 
     def _of_alias(self, node: exp.Alias) -> str:
         return f"{self.sql(node.this)} AS {flink_name(node.alias)}"

@@ -122,12 +122,14 @@ class FlinkQuestion:
 
 
 def _statement(tree: exp.Query, columns: Sequence[SqlColumn]) -> str:
-    """Values become texts outside the query, and Flink keeps only the order of the outermost query."""
+    """Values become texts outside the query, and Flink keeps only the order of the outermost query. The sort keys
+    follow the texts: Flink's optimizer can drop a sort by a column that is not selected."""
     translator, outer = QuestionTranslator(), exp.Select()
     for clause in ("order", "limit", "offset"):
         if (part := tree.args.get(clause)) is not None:
             outer.set(clause, part.pop())
     names = [select.alias_or_name for select in tree.selects]
+    sort_keys = {}
     for ordered in outer.args["order"].expressions if "order" in outer.args else ():
         key = ordered.this
         if isinstance(key, exp.Column) and not key.table and key.name in names:
@@ -138,8 +140,11 @@ def _statement(tree: exp.Query, columns: Sequence[SqlColumn]) -> str:
             tree.append("expressions", exp.alias_(key.copy(), names[-1]))
         else:
             raise unsupported("ORDER BY with an expression after DISTINCT or UNION")
-        ordered.set("this", exp.column(f"c{position}"))
+        is_date = columns[position].type == "DATE" if position < len(columns) else key.is_type("date")
+        sort_keys[f"s{position}"] = cast(f"c{position}", "TIMESTAMP") if is_date else f"c{position}"
+        ordered.set("this", exp.column(f"s{position}"))
     texts = ", ".join(f"{as_text(f'c{number}', column.type)} AS t{number}" for number, column in enumerate(columns))
+    texts += "".join(f", {sql} AS {name}" for name, sql in sort_keys.items())
     numbered = ", ".join(f"c{number}" for number in range(len(names)))
     return f"SELECT {texts}\nFROM ({translator.sql(tree)}) AS answer ({numbered}){translator.order_and_limit(outer)}"
 
