@@ -106,29 +106,32 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 @pytest.fixture(scope="module")
 def events(site: Site) -> list[OracleEvent]:
     """With late stream records, nulls, deleted table rows and an aborted transaction. A last record in each partition
-    closes all windows. Flink does not see a stream's null values, and wants a table's versions in the order of time."""
+    closes all windows. Flink does not see a stream's null values, and wants a table's versions in the order of time.
+    The stream PUNCTUAL has the orders in the order of time: a table join depends on timing for any other record."""
     streams = [event for event in random_events(29, has_tombstones=False) if event.topic != "customers"]
     events = [event for event in random_events(29, has_late=False) if event.topic == "customers"] + streams
     end_ms = max(event.time_ms for event in events) + 60_000
     events += [OracleEvent(t, p, end_ms, f"{t}{p}", {"item": "z"}) for t in FIELDS for p in range(PARTITIONS)]
-    for topic in FIELDS:
+    punctual = [e._replace(topic="punctual") for e in sorted(events, key=lambda e: e.time_ms) if e.topic == "orders"]
+    for topic in (*FIELDS, "punctual"):
         fill(site.address, topic, [], partitions=PARTITIONS)
     producer = Producer({"bootstrap.servers": site.address, "transactional.id": "events", "compression.type": "zstd"})
     producer.init_transactions(PATIENCE_S)
-    for batch, end in ((streams[:40], producer.abort_transaction), (events, producer.commit_transaction)):
+    for batch, end in ((streams[:40], producer.abort_transaction), (events + punctual, producer.commit_transaction)):
         producer.begin_transaction()
         for event in batch:
             producer.produce(event.topic, event.value_bytes, event.key_bytes, event.partition, timestamp=event.time_ms)
         assert producer.flush(PATIENCE_S) == 0
         end(PATIENCE_S)
-    site.logctl("sql", "--yes", "\n".join(declarations()))
+    site.logctl("sql", "--yes", "\n".join([*declarations(), declarations()[0].replace("orders", "punctual")]))
     return events
 
 
 @pytest.mark.parametrize("name", ["filter", "aggregate", "hopping", "left_table_join", "full_stream_join"])
 def test_a_job_gives_the_result_of_sqlite(site: Site, events: list[OracleEvent], name: str) -> None:
     case, sink = CASES[name], f"{name}_result"
-    site.on_flink(case.create(sink))
+    statement = case.create(sink)
+    site.on_flink(statement.replace("FROM orders", "FROM punctual") if "customers" in case.topics else statement)
     settles(lambda: case.result(site.committed(sink)), case.expected(events), PATIENCE_S)
     site.logctl("query", "terminate", sink, "--yes")
     assert site.running_jobs() == []
@@ -136,6 +139,12 @@ def test_a_job_gives_the_result_of_sqlite(site: Site, events: list[OracleEvent],
 
 def test_a_job_with_a_login_is_listed_follows_a_table_and_leaves_nothing_open(site: Site) -> None:
     fill(site.address, "stock", [(b"a", b'{"shelf": 1, "n": 5}'), (b"b", b'{"shelf": 2, "n": 9}')])
+    lasting = {"transaction.timeout.ms": 600_000}
+    lost_job = Producer({"bootstrap.servers": site.address, "transactional.id": "logctl-sql-TERMINATED-0-0"} | lasting)
+    lost_job.init_transactions(PATIENCE_S)
+    lost_job.begin_transaction()
+    lost_job.produce("stock", b"{}", b"never committed")
+    assert lost_job.flush(PATIENCE_S) == 0
     created = site.on_flink(
         "CREATE TABLE stock (id STRING PRIMARY KEY, shelf INT, n INT) WITH (KAFKA_TOPIC='stock', VALUE_FORMAT='JSON');"
         "CREATE TABLE filled AS SELECT shelf, SUM(n) AS n FROM stock GROUP BY shelf HAVING SUM(n) > 3",
@@ -198,13 +207,13 @@ def test_a_push_query_has_the_values_of_the_own_engine_and_its_job_ends(site: Si
     ids=["aggregate", "join", "union"],
 )
 def test_a_question_has_the_answer_of_duckdb(site: Site, events: list[OracleEvent], question: str) -> None:
-    on_flink, own = site.both_answers(question)
-    assert own.count("\n") >= 2
-    assert on_flink == own
+    on_flink, own = map(json.loads, site.both_answers(question))
+    assert len(own["rows"]) >= 2
+    assert (on_flink["columns"], on_flink["rows"]) == (own["columns"], own["rows"])
 
 
 def test_masks_refuse_flink(site: Site) -> None:
-    assert "unmasked" in site.on_flink("SELECT * FROM s", "--mask", "name", code=5).err
+    assert "unmasked" in site.on_flink("SELECT * FROM s", "--mask", "key", code=5).err
 
 
 def test_strict_fails_at_an_unreadable_record(site: Site) -> None:

@@ -193,7 +193,7 @@ class _QueryStages:
             raise unsupported(f"a join on anything but the only key column of {join.right.name}")
         if join.left_key.type != key_columns[0].type or join.right_key.type != key_columns[0].type:
             raise unsupported(f"a join with {join.right.name} on keys of different types", "cast the stream's key")
-        version_time, columns = table.event_time(0), [f"{sql} AS {name}" for sql, name in self._selected["r"].items()]
+        version_time, columns = table.event_time(1), [f"{sql} AS {name}" for sql, name in self._selected["r"].items()]
         self._views.append(
             f"CREATE TEMPORARY VIEW versions AS SELECT {', '.join([KEY_FIELD, version_time, *columns])} FROM ("
             f"SELECT *, ROW_NUMBER() OVER (PARTITION BY {KEY_FIELD} ORDER BY {version_time} DESC) AS _logctl_rank "

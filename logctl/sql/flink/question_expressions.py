@@ -156,10 +156,12 @@ class QuestionTranslator(FlinkTranslator):
         return f"{'CARDINALITY' if node.this.is_type('array') else 'CHAR_LENGTH'}({self.sql(node.this)})"
 
     def _of_cast(self, node: exp.Cast) -> str:
-        """DuckDB rounds where Flink truncates."""
+        """DuckDB rounds where Flink truncates, and takes a DOUBLE halfway between two integers to the even integer."""
         type_ = node.to.sql(dialect="duckdb").replace(", ", ",")
         type_, value = {"INT": "INTEGER", "TEXT": "VARCHAR"}.get(type_, type_), self.sql(node.this)
-        if type_ in ("INTEGER", "BIGINT") and node.this.is_type(*exp.DataType.REAL_TYPES):
+        if type_ in ("INTEGER", "BIGINT") and node.this.is_type("double") and not node.this.is_number:
+            value = f"CASE WHEN {value} - FLOOR({value}) = 0.5 THEN 2 * ROUND({value} / 2) ELSE ROUND({value}) END"
+        elif type_ in ("INTEGER", "BIGINT") and node.this.is_type(*exp.DataType.REAL_TYPES):
             value = f"ROUND({value})"
         return f"{'TRY_CAST' if isinstance(node, exp.TryCast) else 'CAST'}({value} AS {flink_type(type_)})"
 

@@ -73,7 +73,7 @@ def key_value(relation: SqlRelation, parts: Sequence[str]) -> str:
             raise unsupported(f"the JSON key column {column.name} of the type {column.type}")
     if len(parts) == 1:
         return f"JSON_STRING({parts[0]})"
-    pieces = []
+    pieces: list[str] = []
     for column, part in zip(relation.key_columns, parts, strict=True):
         label = ("," if pieces else "{") + json.dumps(column.name, ensure_ascii=False) + ":"
         pieces += [flink_text(label), f"COALESCE(JSON_STRING({part}), 'null')"]

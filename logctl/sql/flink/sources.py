@@ -201,7 +201,7 @@ def _spelled_type(type_: str, spellings: FieldSpellings, *, is_single: bool) -> 
         return f"ARRAY<{element}>" if family == "ARRAY" else f"MAP<STRING, {element}>"
     if family != "STRUCT":
         return declared
-    fields = {}
+    fields: dict[str, str] = {}
     for name, part in type_rules.struct_fields(type_).items():
         names = (spellings.seen(name) or [name]) if is_single else spellings.likely(name)
         if is_single and len(names) > 1:
