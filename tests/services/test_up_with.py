@@ -77,7 +77,7 @@ def test_a_service_that_cannot_start_is_reported_until_it_is_forgotten(folder: P
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (["--with", "sql"], "'sql' is not a service"),
+        (["--with", "mirror"], "'mirror' is not a service"),
         (["--with", "connect:70000"], "'70000' is not a port"),
         (["--with", "connect,connect"], "names connect twice"),
         (["--with", "registry", "--ephemeral"], "cannot be combined with --ephemeral"),
