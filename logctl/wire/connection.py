@@ -84,7 +84,7 @@ class FrameRoom:
             self._memory[: len(rest)] = rest
         elif size > len(self._memory) and (len(self._memory) < self._AT_ONCE_BYTES or self._end == len(self._memory)):
             larger = bytearray(self._reserved(size, self._end))
-            larger[: self._end] = memoryview(self._memory)[: self._end]
+            memoryview(larger)[: self._end] = memoryview(self._memory)[: self._end]  # a bytearray would copy twice
             self._memory = larger
         return memoryview(self._memory)[self._end :]
 

@@ -12,7 +12,6 @@ from numpy.typing import NDArray
 from logctl.wire import record_columns
 from logctl.wire.records import BatchHeader
 
-_SPACES: Final = 0x20202020
 _LONGEST_GAP_BYTES: Final = 80
 
 
@@ -126,16 +125,18 @@ def chunk_of(
 
 
 def _padded_json(data: NDArray[np.uint8], starts: NDArray[np.int64], lengths: NDArray[np.int64]) -> BinaryColumn | None:
-    """The values where they lie, with the bytes between them overwritten by spaces, four at a time; at least seven lie
-    between two values. None if a value is no JSON object, or if copying the values takes less time."""
+    """The values where they lie, with the bytes between them overwritten by spaces, as many at a time as the shortest
+    gap has. None if a value is no JSON object, or if copying the values takes less time."""
     gaps, gap_ends = (starts + lengths)[:-1], starts[1:]
     if lengths.min() < 1 or (data.take(starts) != ord("{")).any():
         return None
-    longest_bytes = int((gap_ends - gaps).max(initial=0))
+    gap_bytes = gap_ends - gaps
+    longest_bytes = int(gap_bytes.max(initial=1))
     if longest_bytes > _LONGEST_GAP_BYTES:
         return None
-    words, last_words = np.ndarray((len(data) - 3,), np.uint32, data, strides=(1,)), gap_ends - 4
-    for step in range(0, longest_bytes, 4):
-        words[np.minimum(gaps + step, last_words)] = _SPACES
+    width = int(gap_bytes.min(initial=longest_bytes))
+    windows, last_windows = np.ndarray((len(data) - width + 1,), f"V{width}", data, strides=(1,)), gap_ends - width
+    for step in range(0, longest_bytes, width):
+        windows[np.minimum(gaps + step, last_windows)] = np.void(b" " * width)
     bounds = np.append(starts, starts[-1] + lengths[-1])
     return BinaryColumn(bounds - bounds[0], data[bounds[0] : bounds[-1]], np.ones(len(starts), np.bool_))

@@ -32,7 +32,11 @@ _FEWEST_MARKED: Final = 200
 _MOST_MARKS: Final = 20
 """For each record, so that looking at all of them takes less time than a loop."""
 _SMALLEST_RECORD_BYTES: Final = 7
-_BLOCK_BYTES: Final = 512 << 10
+_BLOCK_BYTES: Final = 128 << 10
+_MOST_TEXT_MARKS: Final = 4
+"""For each record."""
+_OBJECT_END: Final = ord("}")
+"""In front of the header count 0 in most records. Lengths of 8,000 to 8,063 bytes end with it, and are not guessed."""
 _TOP_BIT_CLEAR: Final = (1 << 63) - 1
 _TOO_LONG: Final = "A number in a record takes more than ten bytes"
 
@@ -72,8 +76,9 @@ def read(payloads: Sequence[bytes | memoryview], counts: Sequence[int], *, is_te
     begins = np.concatenate(([0], ends[:-1]))
     last_rows = np.cumsum(counts, dtype=np.int64)
     first_rows = last_rows - counts
+    is_guessed = is_text and last_rows[-1] < _FEWEST_TOGETHER * max(counts)  # many batches are quicker together
     try:
-        guessed = _starts_among_text(data, begins, first_rows, int(last_rows[-1])) if is_text else None
+        guessed = _starts_among_text(data, begins, first_rows, int(last_rows[-1])) if is_guessed else None
         start = _starts(data, begins, ends, first_rows, np.asarray(counts, np.int64)) if guessed is None else guessed
         end = np.append(start[1:], 0)
         end[last_rows - 1] = ends
@@ -117,10 +122,9 @@ def value_positions(columns: Columns) -> ValuePositions:
 
 def _advances() -> NDArray[np.int64]:
     """By how much a record moves the position on, by its first two bytes; 0 where its length takes more than these."""
-    words = np.arange(1 << 16)
-    first, second = words & 0xFF, words >> 8
+    first, second = np.arange(256), np.arange(256)[:, None]
     long = np.where(second < 0x80, 2 + ((first & 0x7F | second << 7) >> 1), 0)
-    return np.where(first < 0x80, 1 + (first >> 1), long)
+    return np.where(first < 0x80, 1 + (first >> 1), long).ravel()
 
 
 _ADVANCES: Final = _advances()
@@ -130,14 +134,15 @@ def _starts(data: Bytes, begins: Numbers, ends: Numbers, first_rows: Numbers, co
     """Where each record begins. Raises InvalidRecord, IndexError."""
     starts = np.empty(int(counts.sum()), np.int64)
     order = np.argsort(-counts, kind="stable")
-    positions, rows, following = begins[order], first_rows[order], data[1:]
+    positions, rows = begins[order], first_rows[order]
+    words = np.ndarray((len(data) - 1,), "<u2", data, strides=(1,))
     together = np.searchsorted(-counts[order], -np.arange(int(counts.max()))).tolist()
     for active in together:
         if active < _FEWEST_TOGETHER:
             break
         at, places = positions[:active], rows[:active]
         starts[places] = at
-        at += _ADVANCES[np.multiply(following[at], 256, dtype=np.int64) + data[at]]
+        at += _ADVANCES.take(words[at])
         places += 1
     for batch in order[positions != ends[order]].tolist():
         row, count = int(first_rows[batch]), int(counts[batch])
@@ -151,20 +156,23 @@ def _starts_among_text(data: Bytes, begins: Numbers, first_rows: Numbers, count:
     Text has no zeros, so a zero with a possible length in front of it is the attributes of a record. The guess is
     proven if each record ends where the next one begins."""
     end = len(data) - len(PADDING)
-    found = []
-    for begin in range(1, end, _BLOCK_BYTES):
-        marks = np.flatnonzero(data[begin : min(end, begin + _BLOCK_BYTES)] == 0) + (begin - 1)
-        if len(marks) > _BLOCK_BYTES // 4:
+    found, most = [], _MOST_TEXT_MARKS * count
+    for begin in range(0, end - 1, _BLOCK_BYTES):
+        block = data[begin : min(end, begin + _BLOCK_BYTES + 1)].view(np.int8)
+        is_mark = block[1:] == 0
+        is_mark &= block[:-1] > 0  # the last byte of a length
+        is_mark &= block[:-1] != _OBJECT_END
+        found.append(np.flatnonzero(is_mark) + begin)
+        if (most := most - len(found[-1])) < 0:
             return None
-        marks = marks[data.take(marks) != 0]
-        marks -= data.take(marks - 1) >= 0x80  # before the first byte lies the padding
-        first_bytes = data.take(marks)
-        advances = _ADVANCES.take(np.multiply(data[1:].take(marks), 256, dtype=np.int64) + first_bytes)
-        is_possible = (advances >= _SMALLEST_RECORD_BYTES) & (first_bytes & 1 == 0)
-        found.append((marks[is_possible], advances[is_possible]))
-    if sum(len(marks) for marks, _ in found) != count:
+    marks = np.concatenate([begins[:0], *found])
+    marks -= data.take(marks - 1) >= 0x80  # before the first byte lies the padding
+    first_bytes = data.take(marks)
+    advances = _ADVANCES.take(np.multiply(data[1:].take(marks), 256, dtype=np.int64) + first_bytes)
+    is_possible = (advances >= _SMALLEST_RECORD_BYTES) & (first_bytes & 1 == 0)
+    starts, advances = marks[is_possible], advances[is_possible]
+    if len(starts) != count:
         return None
-    starts, advances = (np.concatenate(parts) for parts in zip(*found, strict=True))
     is_proven = (starts + advances == np.append(starts[1:], end)).all() and (starts[first_rows] == begins).all()
     return starts if is_proven else None
 

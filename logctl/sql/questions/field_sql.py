@@ -19,6 +19,7 @@ from logctl.wire.record_chunk import BinaryColumn
 _SCAN_BYTES: Final = 256 << 10
 """Scanned at once, so that the intermediate arrays stay in the processor's cache."""
 _LONG_RUN: Final = 16
+_EIGHT_TRUE: Final = 0x0101010101010101
 
 
 def transformed(text: str, types: str | Mapping[str, str] | list[str]) -> str:
@@ -108,6 +109,8 @@ def rows_with_long_numbers(documents: BinaryColumn) -> NDArray[np.bool_]:
     found = np.zeros(len(documents.is_present), np.bool_)
     for start in range(0, len(documents.data), _SCAN_BYTES):
         is_digit = documents.data[start : start + _SCAN_BYTES + _LONG_RUN] - np.uint8(ord(".")) < 12  # . / 0-9
+        if not (is_digit[: len(is_digit) // 8 * 8].view(np.uint64) == _EIGHT_TRUE).any():
+            continue  # each run of 16 covers an aligned word
         for width in (1, 2, 4, 8):
             is_digit = is_digit[:-width] & is_digit[width:]
         if is_digit.any():
