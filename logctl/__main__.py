@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import gc
+import os
 import sys
 
 from logctl import __version__
@@ -34,6 +35,8 @@ def main() -> int:
         code = quick_start(sys.argv[1:])
         if code is not None:
             return code
+    if sys.argv[1:2] == ["sql"]:
+        os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # importing numpy would start a spinning thread on each core
     from logctl.cli.main import main as run
 
     return run()

@@ -120,7 +120,8 @@ def plan_command(
       logctl state plan orders.yaml --exit-code
     """
     from logctl.admin.changes.registry import find
-    from logctl.cli.shell.change import ChangeFlags, change
+    from logctl.cli.shell.change import change
+    from logctl.cli.shell.change_flags import ChangeFlags
 
     operation = cast("ApplyFiles", find("state", "apply").operation(declared))._replace(needs_passwords=False)
     return change(session, operation, ChangeFlags(dry_run=True, exit_code=exit_code, form=form))

@@ -14,7 +14,8 @@ from logctl.admin.changes.executor import GateClosed, ItemDone, PlanBegun, Progr
 from logctl.admin.contexts.session import Session
 from logctl.admin.runner import ChangeRun
 from logctl.cli.shell import progress as account
-from logctl.cli.shell.change import ChangeFlags, carry_out
+from logctl.cli.shell.change import carry_out
+from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Account
 from logctl.client.connections import Client, parse_addresses

@@ -12,13 +12,13 @@ from logctl.admin.sql.definition_store import read_definitions
 from logctl.errors import AccessDenied, UsageError
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.definitions import RELATION_PREFIX, SqlDefinitions
-from logctl.sql.ksql import statements as ksql
 from logctl.sql.ksql.script import is_question, split_statements
 from logctl.sql.packages import require_sql_packages
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import Session
+    from logctl.sql.ksql.statements import PushQuery, SqlStatement
 
 
 def prepare(session: Session, text: str, options: SqlOptions) -> SqlAnswer | Operation | Unresolved:
@@ -27,6 +27,7 @@ def prepare(session: Session, text: str, options: SqlOptions) -> SqlAnswer | Ope
     require_sql_packages()
     if is_question(text):
         return _ask(session, text, options)
+    from logctl.sql.ksql import statements as ksql
     from logctl.sql.ksql.parsing import parse_statement
 
     statement = parse_statement(text)
@@ -55,7 +56,7 @@ def _ask(session: Session, text: str, options: SqlOptions) -> SqlAnswer:
     return ask(session, in_duckdb_spelling(text, declared), options, declared)
 
 
-def _push(session: Session, statement: ksql.PushQuery, options: SqlOptions) -> SqlAnswer:
+def _push(session: Session, statement: PushQuery, options: SqlOptions) -> SqlAnswer:
     from logctl.sql.ksql.planning import plan_query
 
     definitions = read_definitions(session.cluster, session.deadline)
@@ -69,10 +70,11 @@ def _push(session: Session, statement: ksql.PushQuery, options: SqlOptions) -> S
     return push_query(session, plan, options, statement.limit)
 
 
-def _operation(text: str, statement: ksql.SqlStatement, options: SqlOptions) -> Unresolved:
+def _operation(text: str, statement: SqlStatement, options: SqlOptions) -> Unresolved:
     from logctl.admin.sql.control import DropRelation, PauseQueries, QuerySelection, TerminateQueries
     from logctl.admin.sql.create import CreateDefinitions, CreateStatement, Creation
     from logctl.admin.sql.insert_values import InsertRows
+    from logctl.sql.ksql import statements as ksql
 
     if isinstance(statement, Creation):
         return CreateDefinitions((CreateStatement(text, statement, options),))

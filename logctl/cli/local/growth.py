@@ -91,7 +91,8 @@ def give_votes(folder: Path, wait_s: float) -> None:
     from logctl.admin.contexts.session import ClusterTarget, open_session
     from logctl.admin.nodes.join import wait_until_in
     from logctl.admin.nodes.quorum_growth import Candidate, GrowQuorum
-    from logctl.cli.shell.change import ChangeFlags, change
+    from logctl.cli.shell.change import change
+    from logctl.cli.shell.change_flags import ChangeFlags
     from logctl.client.deadline import Deadline
     from logctl.local.local_cluster import load_layout, save_layout
 

@@ -341,7 +341,8 @@ def _arrive(session: Session, one: NodeStart, voter: bool) -> None:
     """Until it is in, and has its vote."""
     from logctl.admin.nodes.join import wait_until_in
     from logctl.admin.nodes.voters import AddVoter
-    from logctl.cli.shell.change import ChangeFlags, change
+    from logctl.cli.shell.change import change
+    from logctl.cli.shell.change_flags import ChangeFlags
     from logctl.client.deadline import Deadline
 
     wait_until_in(session.cluster, one.node_id, Deadline(session.timeout_s))

@@ -191,7 +191,8 @@ def _existing(session: Session, topic: str, mode: Mode, load: Load, yes: bool) -
 def _made(session: Session, partitions: int, replication_factor: int | None, keep: bool) -> Iterator[str]:
     """A topic that is made here and deleted at the end."""
     from logctl.admin.topics.changes import CreateTopic, DeleteTopics
-    from logctl.cli.shell.change import ChangeFlags, change
+    from logctl.cli.shell.change import change
+    from logctl.cli.shell.change_flags import ChangeFlags
 
     name = f"logctl-perf-{os.urandom(4).hex()}"
     flags = ChangeFlags(yes=True, confirmed=name)

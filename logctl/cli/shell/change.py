@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import NamedTuple, Protocol, runtime_checkable
+from typing import Protocol, runtime_checkable
 
 from logctl.admin.changes.history import JournalledPlan
 from logctl.admin.changes.operation import Operation, Unresolved
@@ -15,6 +15,7 @@ from logctl.admin.changes.preview import preview, service_lines
 from logctl.admin.contexts.session import Session
 from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change, resumed_run, take_up
 from logctl.cli.shell import output
+from logctl.cli.shell.change_flags import ChangeFlags
 from logctl.cli.shell.confirm import confirm, confirm_plan
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format
@@ -23,18 +24,6 @@ from logctl.cli.shell.progress import Account
 from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, StalePlan, Unreachable, UsageError
 from logctl.files.sizes import ARTIFACT_MAX_BYTES
-
-
-class ChangeFlags(NamedTuple):
-    """How a change is to be made and reported. `confirmed`: the NAME of --confirm; `command`: the words of the command
-    that asks for it."""
-
-    yes: bool = False
-    dry_run: bool = False
-    exit_code: bool = False
-    form: Format = Format.TABLE
-    confirmed: str | None = None
-    command: str = ""
 
 
 @runtime_checkable

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from logctl.admin.catalogue.read_registry import Poll, Repeat
     from logctl.admin.changes.operation import Operation, Unresolved
     from logctl.admin.contexts.session import ClusterTarget
-    from logctl.cli.shell.change import ChangeFlags
+    from logctl.cli.shell.change_flags import ChangeFlags
 
 Command = Callable[..., Any]
 Flags = dict[str, tuple[Any, Any]]
@@ -249,7 +249,7 @@ def answering(command: Callable[..., int | None]) -> Command:
 
 
 def _change_flags(common: dict[str, Any]) -> ChangeFlags:
-    from logctl.cli.shell.change import ChangeFlags
+    from logctl.cli.shell.change_flags import ChangeFlags
 
     if common["exit_code"] and not common["dry_run"]:
         raise UsageError("--exit-code requires --dry-run", "add --dry-run, or leave out --exit-code")

@@ -13,7 +13,6 @@ from logctl.admin.listings.cells import counted
 from logctl.admin.sql.answer import SqlAnswer, SqlOptions
 from logctl.admin.sql.statements import prepare
 from logctl.cli.shell import output
-from logctl.cli.shell.change import change
 from logctl.cli.shell.command import StatementOptions
 from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.output import Format, Progress
@@ -23,10 +22,10 @@ from logctl.cli.sql.result_output import result_writer
 from logctl.cli.sql.scripts import ScriptStatement
 from logctl.errors import Cancelled, LogctlError, UsageError
 from logctl.sql.ksql.script import is_question
-from logctl.sql.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, SetOffsetReset, SqlStatement
 
 if TYPE_CHECKING:
     from logctl.admin.sql.create import CreateStatement
+    from logctl.sql.ksql.statements import SqlStatement
 
 _BAR_CELLS: Final = 20
 
@@ -50,6 +49,10 @@ class StatementRunner:
         """Returns the exit code. The syntax of all KSQL statements is checked before the first statement runs."""
         self._check_parquet(statements)
         parsed = [_parsed(statement) for statement in statements]
+        if all(meaning is None for meaning in parsed):  # questions start sooner without KSQL's modules
+            return max(map(self._run_named, statements), default=Exit.DONE)
+        from logctl.sql.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, SetOffsetReset
+
         codes: list[int] = []
         creations: list[CreateStatement] = []
         for statement, meaning in zip(statements, parsed, strict=True):
@@ -63,16 +66,21 @@ class StatementRunner:
             else:
                 codes.append(self._create(creations))
                 creations = []
-                with statement.named_in_errors():
-                    codes.append(self._run(statement.text))
-                output.flush()
+                codes.append(self._run_named(statement))
         return max([*codes, self._create(creations)])
+
+    def _run_named(self, statement: ScriptStatement) -> int:
+        with statement.named_in_errors():
+            code = self._run(statement.text)
+        output.flush()
+        return code
 
     def _create(self, creations: Sequence[CreateStatement]) -> int:
         """Consecutive definitions are one change, so that a preview can use the streams and tables before it."""
         if not creations:
             return Exit.DONE
         from logctl.admin.sql.create import CreateDefinitions
+        from logctl.cli.shell.change import change
 
         with self._new_session() as session:
             return change(session, CreateDefinitions(tuple(creations)), self._common.flags)
@@ -108,6 +116,8 @@ class StatementRunner:
                         return Exit.DONE
             finally:
                 progress.clear()
+            from logctl.cli.shell.change import change
+
             return change(session, prepared, self._common.flags)
 
     def _show(self, answer: SqlAnswer, progress: Progress) -> None:
