@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from logctl.services.runtime import ServiceMain
 
 _Heap = Annotated[str, typer.Option(metavar="SIZE", help="Largest heap of the JVM, which holds the state of all jobs.")]
-_Slots = Annotated[int, typer.Option(metavar="N", min=1, max=256, help="Task slots; each running job needs one.")]
+_Slots = Annotated[int, typer.Option(metavar="N", min=1, max=256, help="Task slots; each running job needs a slot.")]
 _Settings = Annotated[
     list[str] | None,
     typer.Option("-c", metavar="NAME=VALUE", help="A setting, by its Apache Flink name. May be repeated."),

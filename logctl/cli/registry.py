@@ -26,20 +26,30 @@ _Group = Annotated[
     typer.Option(
         "--group",
         metavar="GROUP",
-        help="Group that elects the writer. Default: schema-registry, or schema-registry-TOPIC with another topic.",
+        help="Group in which the registry instances elect the instance that writes. "
+        "Default: schema-registry, or schema-registry-TOPIC with another topic.",
     ),
 ]
 _SessionTimeout = Annotated[
-    str, typer.Option("--session-timeout", metavar="DURATION", help="Time after which a silent writer is replaced.")
+    str,
+    typer.Option(
+        "--session-timeout",
+        metavar="DURATION",
+        help="Time without heartbeats after which another registry instance takes over the writes.",
+    ),
 ]
 _Compatibility = Annotated[
     str,
-    typer.Option("--compatibility", metavar="COMPATIBILITY", help="Compatibility level while none is stored globally."),
+    typer.Option(
+        "--compatibility", metavar="COMPATIBILITY", help="Default compatibility level, until a global level is set."
+    ),
 ]
 _AdvertisedUrl = Annotated[
     str | None,
     typer.Option(
-        "--advertised-url", metavar="URL", help="Where other instances reach this one. Default: from --host and --port."
+        "--advertised-url",
+        metavar="URL",
+        help="URL at which other registry instances reach this instance. Default: from --host and --port.",
     ),
 ]
 _Logins = Annotated[
@@ -57,7 +67,7 @@ _Certificate = Annotated[
 ]
 _Key = Annotated[
     str | None,
-    typer.Option("--https-key", metavar="FILE", help="The certificate's key, if it is in a file of its own."),
+    typer.Option("--https-key", metavar="FILE", help="Private key for --https-cert, if kept in a separate file."),
 ]
 _KeyPassword = Annotated[
     str | None,

@@ -77,7 +77,7 @@ def check_table(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: 
     """Returns how long the topic keeps tombstones, in seconds. Raises UnsuitableTopic, and the cluster's refusals."""
     if (partitions := _count_partitions(cluster, topic, topic_id, deadline)) != 1:
         raise UnsuitableTopic(
-            f"topic {topic} has {partitions} partitions, but its records need one order",
+            f"topic {topic} has {partitions} partitions, but its records must be totally ordered",
             "use a topic with one partition; `logctl schema export` and `logctl schema import` move schemas there",
         )
     names = ("cleanup.policy", "delete.retention.ms")

@@ -140,7 +140,9 @@ class CertificateAuthority:
             period = f"{own.not_valid_before_utc:%F} to {own.not_valid_after_utc:%F}"
             raise UsageError(f"the CA in {path} is valid only from {period}")
         if not {link.issuer for link in self._chain} <= {link.subject for link in self._chain}:
-            raise UsageError(f"{path} lacks an issuer of its CA", "append the certificates up to the root CA")
+            raise UsageError(
+                f"the certificate chain in {path} is incomplete", "append the certificates up to the root CA"
+            )
 
 
 def _after(days: int) -> datetime:

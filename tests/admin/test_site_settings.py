@@ -154,7 +154,7 @@ def test_the_files_that_settings_name_are_found() -> None:
 
 
 def test_an_unusable_ca_is_refused(tmp_path: Path) -> None:
-    for fields, message in (({"is_ca": False}, "not that of a CA"), ({"issuer": "root"}, "lacks an issuer")):
+    for fields, message in (({"is_ca": False}, "not that of a CA"), ({"issuer": "root"}, "chain .* incomplete")):
         with pytest.raises(UsageError, match=message):
             SiteSecurity("id", rsa_authority(tmp_path, **fields)).check({})
     CertificateAuthority.create(tmp_path / "other")

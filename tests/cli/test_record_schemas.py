@@ -160,7 +160,7 @@ def test_a_line_that_does_not_fit_ends_the_input(logctl, record, registry, topic
         (("--encode",), "n=1", 2, "the text is not JSON"),
         (("--subject", "absent"), "{}", 1, "the schema registry has no subject absent"),
         (("--schema-id", "1", "--subject", "s"), "{}", 2, "--schema-id cannot be combined with --subject"),
-        (("--message", "M"), "{}", 2, "only Protobuf has messages"),
+        (("--message", "M"), "{}", 2, "a message name applies only to Protobuf"),
         (("--encode-key",), "{}", 2, "the records have no keys to encode"),
         (("--json",), '{"value": 1, "value_schema_id": 99999}', 2, "line 1: the schema registry has no schema"),
         (("--json", "--encode"), '{"value": "00", "value_encoding": "hex"}', 2, "cannot be encoded with a schema"),

@@ -103,7 +103,7 @@ def test_a_change_that_is_never_seen_times_out():
             outcomes = ACTIONS["pause"](session.cluster, {"name": "a"}, deadline, False)
     [error] = outcomes.values()
     assert isinstance(error, DeadlineExceeded)
-    assert error.message == "connector a was not seen paused within 1000 s: running, without tasks"
+    assert error.message == "connector a was not reported as paused within 1000 s: running, without tasks"
 
 
 def test_a_pattern_that_matches_nothing_needs_no_broker(monkeypatch, tmp_path):

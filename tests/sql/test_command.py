@@ -69,7 +69,7 @@ def sql(environment):
         ([], "stdin contains no statement"),
         (["SELECT '\udcff'"], "not UTF-8"),
         (["-f", "missing.sql"], "missing.sql"),
-        (["--strict", "run"], "must follow the word run"),
+        (["--strict", "run"], "must come after `run`"),
         (["SELECT 1", "--memory", "lots"], "--memory lots"),
         (["SELECT 1", "--memory", "1KiB"], "from 64MiB"),
         (["SELECT 1", "--allow-file", "missing.csv"], "missing.csv does not exist"),

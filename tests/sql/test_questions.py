@@ -261,7 +261,7 @@ def test_parquet_has_exact_sums_and_is_read_only_if_named(session, tmp_path):
     quoted = "'" + str(file).replace("'", "''") + "'"
     assert rows(session, f"SELECT count(*) FROM orders, {quoted}", allowed_files=(str(file),)) == [(40,)]
     for source in (quoted, f"read_parquet({quoted})"):
-        with pytest.raises(UsageError, match="only the files that were named"):
+        with pytest.raises(UsageError, match="only files given with --allow-file"):
             rows(session, f"FROM {source}")
 
 

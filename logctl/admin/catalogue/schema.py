@@ -95,7 +95,7 @@ def diff(
     from logctl.admin.schemas.reads import diff_view, file_diff, versions_diff
 
     if file is None and (file_format or reference):
-        raise UsageError("--format and --reference describe a file", "add --file FILE")
+        raise UsageError("--format and --reference apply only to a schema file", "add --file FILE")
     if file is None:
         return diff_view(session, versions_diff(session, subject, old, new), exit_code)
     if new is not None:

@@ -89,7 +89,9 @@ def _delete(api: ConnectApi, arguments: Arguments) -> Result:
         if api.find(connector_path(name)) is None:
             return f"deleted connector {name}", None
         backoff.pause(api.deadline)
-    raise DeadlineExceeded(f"connector {name} was not seen deleted {api.deadline.limit}", "see `logctl connector list`")
+    raise DeadlineExceeded(
+        f"the deletion of connector {name} was not confirmed {api.deadline.limit}", "see `logctl connector list`"
+    )
 
 
 def _set_state(state: str, api: ConnectApi, arguments: Arguments) -> Result:

@@ -91,7 +91,7 @@ class PatchSettings(NamedTuple):
         if both := sorted(set(self.unset).intersection(self.settings)):
             raise UsageError(f"{both[0]} is both set and unset")
         if "name" in (*self.settings, *self.unset) or CLASS in self.unset:
-            raise UsageError(f"a connector cannot change its name, or lose its {CLASS}")
+            raise UsageError(f"a connector's name cannot be changed, and its {CLASS} cannot be unset")
         refuse_clear_secrets(self.settings, NO_PASSWORDS)
 
     def resolve(self, session: Session) -> ApplyConnectors:

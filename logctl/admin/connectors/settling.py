@@ -112,7 +112,7 @@ def settled(api: ConnectApi, expected: Expectation) -> Connector:
             seen = summary(connector) if expected.is_applied(connector) else "the worker shows other settings"
         deadline.pause(_POLL_S if time.monotonic() - began_s < _QUICK_POLLS_S else _SLOW_POLL_S)
     raise DeadlineExceeded(
-        f"connector {expected.name} was not seen {expected.state or 'ready'} {deadline.limit}: "
+        f"connector {expected.name} was not reported as {expected.state or 'ready'} {deadline.limit}: "
         f"{seen or 'the worker did not respond'}",
         f"check with `{_describe_command(expected.name)}`, or raise --timeout" if seen else SILENT_WORKER_HINT,
     )

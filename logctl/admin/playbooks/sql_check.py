@@ -99,7 +99,7 @@ def question_rows(session: Session, text: str) -> list[dict[str, Any]]:
                     f"the result of sql has more than {ROWS_MAX:,} rows", "aggregate the rows, or add a LIMIT"
                 )
     if session.deadline.cancelled:
-        raise Cancelled("the playbook run was cancelled during a question")
+        raise Cancelled("the playbook run was cancelled during a SQL query")
     names = unique_names([column.name for column in answer.columns])
     types = [column.type for column in answer.columns]
     return [_for_expressions(row_document(names, types, row, Decimal)) for row in rows]

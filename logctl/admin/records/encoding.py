@@ -55,7 +55,9 @@ def _message_named(schema: RegisteredCodec, name: str) -> str:
         return ""
     resolve: Callable[[str], str] | None = getattr(schema.codec, "message_named", None)
     if resolve is None:
-        raise UsageError(f"only Protobuf has messages, and the schema with the id {schema.id} is {schema.schema_type}")
+        raise UsageError(
+            f"a message name applies only to Protobuf, and the schema with the id {schema.id} is {schema.schema_type}"
+        )
     try:
         return resolve(name)
     except ValueError as error:

@@ -180,7 +180,7 @@ class _Site:
             raise UsageError(
                 f"--secure needs a new cluster: {others[0]} was installed without --secure, and its clients and the "
                 "other nodes could not connect",
-                "docs/security.md, 'Securing a running cluster', has the stages",
+                "secure the cluster in stages: see 'Securing a running cluster' in docs/security.md",
             )
         return any(map(is_secured, installed.values())) if installed else is_asked or self.security.exists
 

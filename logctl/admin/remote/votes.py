@@ -60,7 +60,7 @@ def add_vote(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline,
     name = arguments["node"]
     voter = {**_identity(cluster, name), "listeners": arguments["listeners"]}
     if voter["directory_id"] is None:
-        raise OperationFailed(f"{name} gets no vote: its log directories are not formatted")
+        raise OperationFailed(f"{name} cannot become a quorum voter: its log directories are not formatted")
     deadline.renew()
     backoff = Backoff()
     while (voting := _voting_directory(cluster, voter["node_id"], deadline)) != voter["directory_id"]:

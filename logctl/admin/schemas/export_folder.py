@@ -180,7 +180,7 @@ def _manifest(folder: Path) -> dict[str, Any]:
         raise UsageError(f"{folder} is not an export: it has no {MANIFEST}", _HINT)
     manifest = json_text.parse(read_text(path), path, _HINT)
     if not isinstance(manifest, dict) or manifest.get(_FORMAT_FIELD) != _FORMAT:
-        raise UsageError(f"{path} is not the list of an export in format {_FORMAT}", _HINT)
+        raise UsageError(f"{path} is not the manifest of a schema export in format {_FORMAT}", _HINT)
     return manifest
 
 

@@ -136,7 +136,7 @@ def file_diff(
     try:
         source = source._replace(text=loader.parse(source).text)
     except (InvalidSchema, MissingLibrary) as error:
-        session.front_end.warn(f"{source_name(file)} is compared as it is written: {error.message}")
+        session.front_end.warn(f"{source_name(file)} is compared as plain text, without normalization: {error.message}")
     else:
         with suppress(InvalidSchema, MissingLibrary):  # another registry has another canonical spelling
             stored = stored._replace(text=loader.parse(stored).text)

@@ -73,7 +73,8 @@ class RegisterSchema(NamedTuple):
         if problems := verdict["problems"]:
             raise OperationFailed(
                 f"{self.origin} is not {verdict['level']} compatible with subject {self.subject}: {_joined(problems)}",
-                "change the schema, or the level with `logctl schema compatibility`; `logctl schema check` lists all",
+                "change the schema, or the level with `logctl schema compatibility`; "
+                "`logctl schema check` lists all incompatibilities",
             )
         version = max([latest or 0, *state["stored"]]) + 1
         before = {"latest": latest, "id": state["id"]} if latest else {"latest": None}

@@ -194,7 +194,9 @@ class RestartQuery(NamedTuple):
         """A step that the old query commits after this plan would repeat or overwrite results of the new query."""
         if query.engine == "flink":
             if self.start == "committed":
-                raise UsageError("the positions of a Flink job are not known", "use --from earliest or --from latest")
+                raise UsageError(
+                    "the input offsets of a Flink job are not known", "use --from earliest or --from latest"
+                )
             return
         status = read_statuses(session.cluster, session.deadline).get(query.id)
         if status and not status.is_stale(new_queries.now_ms()) and status.state not in ("failed", "paused"):

@@ -81,7 +81,7 @@ def _question_input(session: Session, name: str, relation: SqlRelation | None, o
 
 def _checked_connection(session: Session, options: SqlOptions) -> FlinkConnection:
     if masking_rules(session, options):
-        raise Declined("masking rules hold here, and Flink would read the records unmasked", "leave out --engine flink")
+        raise Declined("masking rules apply, and Flink would read the records unmasked", "leave out --engine flink")
     local_options = {
         "writing a Parquet file": options.parquet_file is not None,
         "reading local files": bool(options.allowed_files),

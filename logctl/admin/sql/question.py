@@ -114,7 +114,7 @@ def _sources(
         if syntax.is_string(table) and not table.is_latest:
             if table.name not in reads.options.allowed_files:
                 raise UsageError(
-                    f"a question reads only the files that were named for it, and {table.name!r} is none of them",
+                    f"a query may read only files given with --allow-file, and {table.name!r} was not given",
                     "name the file with --allow-file; write the name of a topic in double quotes",
                 )
             continue

@@ -87,7 +87,7 @@ def _operation(text: str, statement: SqlStatement, options: SqlOptions) -> Unres
         if statement.action == "TERMINATE":
             return TerminateQueries(chosen)
         return PauseQueries(chosen, is_paused=statement.action == "PAUSE")
-    raise UsageError("SET applies to the statements after it, and there is none here", "use SET in `logctl sql`")
+    raise UsageError("SET applies only to later statements, and no statement follows", "use SET in `logctl sql`")
 
 
 def declared_relations(session: Session) -> Callable[[str], SqlRelation | None]:

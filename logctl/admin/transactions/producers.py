@@ -146,7 +146,7 @@ def find_hanging(
     if any(state.producer_id not in known for state in old) and ids_may_be_hidden(cluster, deadline):
         old = [state for state in old if state.producer_id in known]
         failures["transactional ids"] = AccessDenied(
-            "some open transactions cannot be judged: describing all transactional ids is not permitted",
+            "cannot tell whether some open transactions are hanging: describing all transactional ids is not permitted",
             "ask for the permission Describe on the transactional id *",
         )
     return FoundHanging(_still_open(cluster, hanging_among(old, known), deadline, broker), failures)

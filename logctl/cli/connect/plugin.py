@@ -47,7 +47,7 @@ def install_command(
         ),
     ],
     name: Annotated[
-        str | None, typer.Option("--name", metavar="NAME", help="Name of the plugin. Default: that of its artifact.")
+        str | None, typer.Option("--name", metavar="NAME", help="Name of the plugin. Default: the artifact's name.")
     ] = None,
     repository: Annotated[
         str | None, typer.Option(metavar="URL", help="A Maven repository to ask besides Maven Central.")

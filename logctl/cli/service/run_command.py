@@ -42,7 +42,10 @@ Insecure = Annotated[bool, typer.Option("--insecure", help="Allow listening beyo
 _Name = Annotated[
     str | None,
     typer.Option(
-        "--name", metavar="NAME", help="Name for `logctl service`. Default: the kind, with a number if that is in use."
+        "--name",
+        metavar="NAME",
+        help="Name of the service in `logctl service` commands. "
+        "Default: the kind of service, with a number if that name is in use.",
     ),
 ]
 _Detach = Annotated[bool, typer.Option("--detach", help="Run in the background; return when the service is ready.")]

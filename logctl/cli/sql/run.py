@@ -29,7 +29,12 @@ _StateDir = Annotated[
 ]
 _Memory = Annotated[str, typer.Option("--memory", metavar="SIZE", help="Memory limit of each query's database.")]
 _SessionTimeout = Annotated[
-    str, typer.Option("--session-timeout", metavar="DURATION", help="Time after which a silent instance is replaced.")
+    str,
+    typer.Option(
+        "--session-timeout",
+        metavar="DURATION",
+        help="Time without heartbeats after which other instances of the SQL service take over an instance's queries.",
+    ),
 ]
 _IdleAfter = Annotated[
     str,

@@ -33,7 +33,7 @@ def read_statements(argument: str | None, files: Sequence[str]) -> list[ScriptSt
     if argument is not None and files:
         raise UsageError("a statement cannot be combined with --file")
     if argument == "run":
-        raise UsageError("the options of `logctl sql run` must follow the word run")
+        raise UsageError("the options of `logctl sql run` must come after `run`")
     if argument is not None and argument != STDIN:
         return _required(statements_of(argument, ""), "the argument")
     statements = []

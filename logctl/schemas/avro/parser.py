@@ -52,7 +52,7 @@ class AvroSchema(Schema):
         try:
             return as_json(self.root, None)
         except RecursionError:
-            raise InvalidSchema("the schema with its references is nested too deeply for a codec") from None
+            raise InvalidSchema("the schema with its references is nested too deeply to encode or decode") from None
 
     def differences(self, writer: Self) -> Sequence[Mismatch]:
         return resolution_differences(self.root, writer.root)

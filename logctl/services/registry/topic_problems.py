@@ -21,7 +21,7 @@ def check_content(state: RegistryState, topic: str, start_offset: int, skipped: 
     """Raises UnsuitableTopic for a loaded topic that must not be written to. Returns a warning, if there is one."""
     if skipped and not state.has_records:
         raise UnsuitableTopic(
-            f"topic {topic} has records, but none of a schema registry", "name a new or empty topic with --topic"
+            f"topic {topic} has records, but no schema registry records", "name a new or empty topic with --topic"
         )
     if not start_offset or state.has_origin:
         return None

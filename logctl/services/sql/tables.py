@@ -105,7 +105,9 @@ class StatusTable:
             self._producer.add(NewRecord(key, value), 1, 0)
         self._producer.flush()
         if self._producer.tally.failed:
-            raise OperationFailed(f"topic {STATUS_TOPIC} refuses a status: {self._producer.tally.failures[0]}")
+            raise OperationFailed(
+                f"a query's status could not be written to topic {STATUS_TOPIC}: {self._producer.tally.failures[0]}"
+            )
 
 
 def due_status(status: QueryStatus, last: QueryStatus | None, time_ms: int) -> QueryStatus | None:

@@ -21,11 +21,13 @@ def check_plan(plan: QueryPlan) -> None:
         for call in plan.aggregates:
             if call.function not in ("COUNT", "SUM", "AVG"):
                 raise UsageError(
-                    f"{call.function} cannot follow the updates of table {plan.source.name}.",
+                    f"{call.function} cannot aggregate table {plan.source.name}, whose rows can be updated.",
                     "Over a table, use COUNT, SUM or AVG.",
                 )
     if join is not None and join.right.kind == "TABLE" and join.kind == "FULL":
-        raise UsageError(f"A stream has no FULL JOIN with table {join.right.name}.", "Use JOIN or LEFT JOIN.")
+        raise UsageError(
+            f"A FULL JOIN of a stream with table {join.right.name} is not supported.", "Use JOIN or LEFT JOIN."
+        )
     if plan.emit_final and window is None:
         raise UsageError("EMIT FINAL needs a window.", "Add a WINDOW clause, or use EMIT CHANGES.")
     durations_ms = [*(window or ()), *((join.before_ms, join.after_ms, join.grace_ms) if join else ())]

@@ -32,7 +32,7 @@ def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlErr
         )
     if isinstance(error, duckdb.PermissionException):
         return UsageError(
-            f"a question reads only the files that were named for it: {_sentence(text).partition(' - ')[0]}",
+            f"a query may read only files given with --allow-file: {_sentence(text).partition(' - ')[0]}",
             "name the file with --allow-file",
         )
     if isinstance(error, _MISTAKES):

@@ -75,7 +75,7 @@ class QuestionSyntax:
             if table.start in views:
                 written = (_LATEST if table.is_latest else _TABLE).match(text, table.start)
                 if written is None:
-                    raise UsageError(f"the name {table.name} cannot be read", "write it without comments inside")
+                    raise UsageError(f"the table name {table.name} cannot be parsed", "remove comments inside the name")
                 view = quote_name(views[table.start])
                 if not table.alias and table.start not in self._bare_starts:
                     view += f" {quote_name(table.visible_name)}"
@@ -113,7 +113,9 @@ class QuestionSyntax:
             if found and found.start(1) not in self._bare_starts and _unquoted(found[1]) == table.name:
                 self._bare_starts.add(found.start(1))
                 return table._replace(start=found.start(1))
-        raise UsageError(f"the name {table.name} cannot be read at this place", "write SELECT * FROM before the name")
+        raise UsageError(
+            f"the table name {table.name} is not supported at this position", "write SELECT * FROM before the name"
+        )
 
     def _note_columns(self, node: SyntaxNode) -> None:
         names = node.get("column_names", ())
@@ -146,7 +148,9 @@ class QuestionSyntax:
         try:
             tree = sqlglot.parse_one(text, dialect="duckdb")
         except sqlglot.errors.SqlglotError:
-            raise UsageError("the tables of this PIVOT cannot be found", "list its values with ON ... IN") from None
+            raise UsageError(
+                "cannot determine which tables this PIVOT reads", "list the pivot values with ON ... IN"
+            ) from None
         self.needs_all_columns = True
         self.names.update(identifier.name for identifier in tree.find_all(exp.Identifier))
         common_tables = {common.alias.lower() for common in tree.find_all(exp.CTE)}
