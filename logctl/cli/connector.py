@@ -41,11 +41,16 @@ def restart_flags(
     ] = False,
     interval: Annotated[
         str | None,
-        typer.Option(metavar="DURATION", help="With --watch: check interval and first back-off. Default: 10s."),
+        typer.Option(
+            metavar="DURATION",
+            help="With --watch: time between checks for failed tasks, and first delay between restarts. Default: 10s.",
+        ),
     ] = None,
     max_backoff: Annotated[
         str | None,
-        typer.Option(metavar="DURATION", help="With --watch: the back-off doubles up to this time. Default: 15m."),
+        typer.Option(
+            metavar="DURATION", help="With --watch: the delay between restarts doubles up to this time. Default: 15m."
+        ),
     ] = None,
 ) -> dict[str, Any] | Unresolved:
     """The repeated restart."""

@@ -35,10 +35,16 @@ Masks = Annotated[
 Registry = Annotated[
     str | None,
     typer.Option(
-        "--registry", "--schema-registry", metavar="URL", help="Schema registry, for schemas and for decoding records."
+        "--registry",
+        "--schema-registry",
+        metavar="URL",
+        help="URL of the schema registry, used to show schemas and to decode records.",
     ),
 ]
-Connect = Annotated[str | None, typer.Option("--connect", metavar="URL,...", help="Connect workers, for connectors.")]
+Connect = Annotated[
+    str | None,
+    typer.Option("--connect", metavar="URL,...", help="URLs of the Kafka Connect workers whose connectors are shown."),
+]
 Schema = Annotated[
     str | None,
     typer.Option(

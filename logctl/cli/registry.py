@@ -41,7 +41,9 @@ _SessionTimeout = Annotated[
 _Compatibility = Annotated[
     str,
     typer.Option(
-        "--compatibility", metavar="COMPATIBILITY", help="Default compatibility level, until a global level is set."
+        "--compatibility",
+        metavar="COMPATIBILITY",
+        help="Schema compatibility level, such as BACKWARD or FULL, until a global level is set in the registry.",
     ),
 ]
 _AdvertisedUrl = Annotated[
@@ -71,12 +73,16 @@ _Key = Annotated[
 ]
 _KeyPassword = Annotated[
     str | None,
-    typer.Option("--https-password", metavar="SOURCE", help="Source of the password of the key or keystore."),
+    typer.Option(
+        "--https-password",
+        metavar="SOURCE",
+        help="Password of the key or keystore, as env:NAME, file:PATH, keyring:SERVICE/USER or prompt:.",
+    ),
 ]
 _Authority = Annotated[
     str | None,
     typer.Option(
-        "--https-ca", metavar="FILE", help="Authorities that sign the certificates of other instances and of clients."
+        "--https-ca", metavar="FILE", help="CA certificates for verifying clients and other registry instances."
     ),
 ]
 _ClientAuth = Annotated[

@@ -32,7 +32,8 @@ Connectors = Annotated[
 def register(app: typer.Typer) -> None:
     """Add `logctl state`."""
     state = typer.Typer(
-        no_args_is_help=True, help="Keep topics, ACLs, quotas, users, schemas and connectors in files."
+        no_args_is_help=True,
+        help="Export topics, ACLs, quotas, users, schemas and connectors to files, and apply them.",
     )
     state.command("export")(export_command)
     state.command("plan")(plan_command)

@@ -20,23 +20,30 @@ if TYPE_CHECKING:
 
 _Host = Annotated[
     str | None,
-    typer.Option(metavar="ADDRESS", help="Address of the REST API (127.0.0.1); others need TLS and a login."),
+    typer.Option(
+        metavar="ADDRESS",
+        help="Listen address of the REST API. Default: 127.0.0.1. A non-loopback address needs TLS and a login.",
+    ),
 ]
 _Port = Annotated[
     int | None,
-    typer.Option("--port", metavar="PORT", min=0, max=65535, help="Port of the REST API (8083); 0 picks a free port."),
+    typer.Option(
+        "--port", metavar="PORT", min=0, max=65535, help="Port of the REST API; 0 picks a free port. Default: 8083."
+    ),
 ]
 _Settings = Annotated[
     list[str] | None,
     typer.Option("-c", metavar="NAME=VALUE", help="A worker setting, by its Apache Kafka name. May be repeated."),
 ]
 _Config = Annotated[str | None, typer.Option(metavar="FILE", help="File of worker settings; -c takes precedence.")]
-_Heap = Annotated[str, typer.Option(metavar="SIZE", help="Largest heap of the worker's JVM.")]
+_Heap = Annotated[str, typer.Option(metavar="SIZE", help="Maximum heap of the worker's JVM, such as 512m or 2g.")]
 _LogLevel = Annotated[str, typer.Option(metavar="warn|info|debug", help="Log level of the worker and its connectors.")]
 _Version = Annotated[
     str | None, typer.Option(metavar="X.Y.Z", help=f"Apache Kafka release of the worker. Default: {KAFKA_VERSION}.")
 ]
-_Home = Annotated[Path | None, typer.Option(metavar="DIR", help="Folder of an unpacked Apache Kafka distribution.")]
+_Home = Annotated[
+    Path | None, typer.Option(metavar="DIR", help="Run the worker from this unpacked Apache Kafka distribution.")
+]
 
 
 def register(app: typer.Typer) -> None:

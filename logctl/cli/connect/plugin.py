@@ -30,7 +30,7 @@ PluginFolder = Annotated[
 
 def register(app: typer.Typer) -> None:
     """Add `plugin` to `logctl connect`."""
-    plugin = typer.Typer(no_args_is_help=True, help="Install, list and remove the plugins of this machine's workers.")
+    plugin = typer.Typer(no_args_is_help=True, help="Install, list and remove Kafka Connect plugins on this machine.")
     plugin.command("install")(install_command)
     plugin.command("list")(list_command)
     plugin.command("ls", hidden=True)(list_command)
@@ -43,7 +43,8 @@ def install_command(
         list[str],
         typer.Argument(
             metavar="PLUGIN...",
-            help="file, postgres or jdbc; GROUP:ARTIFACT:VERSION[:PACKAGING[:CLASSIFIER]]; or a zip, tar or jar file.",
+            help="A known plugin (file, postgres or jdbc), Maven coordinates "
+            "GROUP:ARTIFACT:VERSION[:PACKAGING[:CLASSIFIER]], or a zip, tar or jar file.",
         ),
     ],
     name: Annotated[

@@ -441,7 +441,10 @@ def format_folder(folder: Path, cluster_id: str | None, asked: StartFlags, flags
 def _refuse_another(log_dir: Path, properties: Mapping[str, str], cluster_id: str | None) -> None:
     theirs = properties.get("cluster.id")
     if theirs and cluster_id and theirs != cluster_id:
-        raise UsageError(f"{log_dir} belongs to cluster {theirs}, not to {cluster_id}", "nothing was changed")
+        raise UsageError(
+            f"{log_dir} belongs to cluster {theirs}, not to {cluster_id}",
+            "nothing was changed; check the cluster id, or use an empty log directory",
+        )
 
 
 def _by_config(

@@ -142,7 +142,10 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
             _record_failed_start(folder, kind, error)
             raise
         if is_secured(folder) and service.url:
-            warn(f"service {service.name} acts as the user admin, and needs no login from users of this machine")
+            warn(
+                f"service {service.name} acts as the user admin, and needs no login from users of this machine: "
+                "any local user can reach the cluster through the service"
+            )
     local_nodes.replace_file(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
 
 

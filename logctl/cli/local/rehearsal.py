@@ -244,7 +244,8 @@ def _assignment(topic: Topic) -> tuple[tuple[int, ...], ...]:
     counts = {len(one.replicas) for one in topic.partitions}
     if len(counts) > 1:
         note(
-            f"the partitions of {topic.name} have different numbers of replicas; each copy has {min(counts)}"
+            f"the partitions of {topic.name} have different numbers of replicas; "
+            f"on the test cluster, each partition has {min(counts)}"
         )
     return tuple(one.replicas[: min(counts)] for one in topic.partitions)
 
@@ -263,7 +264,7 @@ def check_rehearsal(
         if fault.step not in steps:
             raise UsageError(f"--fault: there is no step {fault.step}", f"steps of the playbook: {', '.join(steps)}")
         if fault.node_id not in nodes:
-            raise UsageError(f"there is no node {fault.node_id}", f"known nodes: {', '.join(map(str, nodes))}")
+            raise UsageError(f"--fault: there is no node {fault.node_id}", f"known nodes: {', '.join(map(str, nodes))}")
 
 
 def rehearse_steps(

@@ -354,7 +354,8 @@ def down(
         if node.pid is None or node.pid <= 0:
             raise Declined(
                 f"cannot stop node {node.node_id}: its log directory is locked by a process that is not visible here, "
-                "for example in another container"
+                "for example in another container",
+                "stop the node from the container or machine that started it",
             )
     from logctl.cli.local.local_cluster import stop_all
 

@@ -239,7 +239,7 @@ def _inherited(session: Session, given: Mapping[str, str]) -> dict[str, str]:
     except AccessDenied as error:
         warn(
             "the new node does not get the settings of the other brokers, such as min.insync.replicas: "
-            f"{error.message}; that needs DescribeConfigs on the cluster, or give the settings with -c"
+            f"{error.message}; grant your user DescribeConfigs on the cluster, or give the settings with -c"
         )
         return {}
     return inherited_settings(settings, given)

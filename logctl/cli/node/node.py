@@ -90,7 +90,7 @@ def start(
     log_format: LogFormat = None,
     data: Data = None,
     detach: Annotated[
-        bool, typer.Option("--detach", help="With NODE: run in the background; return when the node is ready.")
+        bool, typer.Option("--detach", help="With a node id: run in the background; return when the node is ready.")
     ] = False,
     engine: EngineName = None,
     kafka_version: KafkaVersion = None,
@@ -193,7 +193,8 @@ def stop(
         if one.pid is None or one.pid <= 0:
             raise Declined(
                 f"cannot stop node {one.node_id}: its log directory is locked by a process that logctl cannot see, "
-                "for example in another container"
+                "for example in another container",
+                "stop the node from the container or machine that started it",
             )
     from logctl.cli.local.local_cluster import stop_all
 
@@ -252,7 +253,10 @@ def format_(
             options = _storage_options(standalone, first, joining, users or ())
             format_by_config(str(config), cluster_id, given_settings(settings or ()), flags, options)
         elif standalone or first is not None or users:
-            raise UsageError("with --engine apache, --standalone, --initial-controllers and --user require --config")
+            raise UsageError(
+                "for an Apache Kafka node, the options --standalone, --initial-controllers and --user require --config",
+                "give --config FILE instead of --data, or leave out these options",
+            )
         else:
             format_folder(data.absolute(), cluster_id, StartFlags(port, settings or ()), flags)
         return
@@ -361,7 +365,7 @@ def status(session: None, data: Data = None) -> View:
     folder = (data or local_nodes.data_home()).absolute()
     nodes = local_nodes.nodes_in(folder)
     if not nodes:
-        note(f"there is no node in {folder}")
+        note(f"there is no node in {folder}; start a node with `logctl up`, or name another folder with --data DIR")
     options, version = load(folder), _kafka_version(folder)
     items = [_item(node, options, version) for node in nodes]
     for item in items:

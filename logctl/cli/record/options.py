@@ -42,7 +42,12 @@ CompressionChoice = Annotated[
     typer.Option("-z", "--compression", "--compression-codec", help="Compression codec of the record batches."),
 ]
 AcksChoice = Annotated[
-    Acks, typer.Option("--acks", "--request-required-acks", help="Replicas that must acknowledge each record.")
+    Acks,
+    typer.Option(
+        "--acks",
+        "--request-required-acks",
+        help="Replicas that must acknowledge each record: 0 none, 1 the leader, all or -1 all in-sync replicas.",
+    ),
 ]
 Idempotent = Annotated[
     bool,

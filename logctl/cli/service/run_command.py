@@ -31,7 +31,7 @@ Host = Annotated[
     typer.Option(
         "--host",
         metavar="ADDRESS",
-        help="Address to listen on; beyond loopback only if secured or with --insecure.",
+        help="Address to listen on. A non-loopback address needs TLS and a login, or --insecure.",
     ),
 ]
 Port = Annotated[

@@ -90,7 +90,7 @@ def _item(service: services.LocalService) -> dict[str, object]:
 
 
 def logs_command(
-    name: Annotated[str, typer.Argument(metavar="SERVICE", help="Name of a service; it may have stopped.")],
+    name: Annotated[str, typer.Argument(metavar="SERVICE", help="Name of a running or stopped service.")],
     follow: Annotated[bool, typer.Option("-f", "--follow", help="Keep printing new log lines until Ctrl-C.")] = False,
     since: Annotated[
         str | None, typer.Option("--since", metavar="DURATION", help="Show only log lines of the last DURATION.")

@@ -42,7 +42,8 @@ RegistryUrl = Annotated[
     typer.Option(
         "--registry",
         metavar="URL,...",
-        help="Schema registry. Default: LOGCTL_REGISTRY_URL, the context's schema.registry.url, or a local registry.",
+        help="URL of the schema registry. "
+        "Default: LOGCTL_REGISTRY_URL, the context's schema.registry.url, or a local registry.",
     ),
 ]
 ConnectUrl = Annotated[
@@ -50,7 +51,8 @@ ConnectUrl = Annotated[
     typer.Option(
         "--connect",
         metavar="URL,...",
-        help="Connect workers. Default: LOGCTL_CONNECT_URL, the context's connect.url, or a local worker.",
+        help="URLs of the Kafka Connect workers. "
+        "Default: LOGCTL_CONNECT_URL, the context's connect.url, or a local worker.",
     ),
 ]
 FlinkUrl = Annotated[
@@ -65,7 +67,13 @@ Timeout = Annotated[
     str, typer.Option("--timeout", metavar="DURATION", help="Time limit for the whole command: 500ms, 30s, 2m.")
 ]
 RequestTimeout = Annotated[
-    str, typer.Option("--timeout", metavar="DURATION", help="Time limit for a change, and for each request of a query.")
+    str,
+    typer.Option(
+        "--timeout",
+        metavar="DURATION",
+        help="Time limit for each statement that changes the cluster, and for each network request of a SELECT "
+        "(not the whole SELECT): 30s, 2m.",
+    ),
 ]
 Output = Annotated[Format, typer.Option("-o", "--output", help="Output format.")]
 NoHeaders = Annotated[bool, typer.Option("--no-headers", help="Do not print column headers.")]
