@@ -17,7 +17,7 @@ _Heap = Annotated[str, typer.Option(metavar="SIZE", help="Largest heap of the JV
 _Slots = Annotated[int, typer.Option(metavar="N", min=1, max=256, help="Task slots; each running job needs a slot.")]
 _Settings = Annotated[
     list[str] | None,
-    typer.Option("-c", metavar="NAME=VALUE", help="A setting, by its Apache Flink name. May be repeated."),
+    typer.Option("-c", metavar="NAME=VALUE", help="A Flink setting, such as parallelism.default=2. Repeatable."),
 ]
 
 

@@ -52,7 +52,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "connector-settings": ViewEntry(
         "connector_settings", (), "The settings and stack traces of a connector.", "connector", {"": "connectors"}
     ),
-    "sql": ViewEntry("sql", (), "Ask a question about the records of topics in SQL.", "a statement"),
+    "sql": ViewEntry("sql", (), "Query the records of topics with SQL.", "a statement"),
     "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     "configs": ViewEntry(
         "configs",

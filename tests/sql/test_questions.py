@@ -272,7 +272,7 @@ def test_parquet_has_exact_sums_and_is_read_only_if_named(session, tmp_path):
         ("SELECT idd FROM orders", UsageError, '"idd" not found', "has the columns id, customer"),
         ("SELECT 1 +", UsageError, "syntax error", ""),
         ("SELECT 1; SELECT 2", UsageError, "one statement", ""),
-        ("INSTALL httpfs", UsageError, "a question is a SELECT", ""),
+        ("INSTALL httpfs", UsageError, "expected a SELECT", ""),
         ("FROM latest(orders, 1)", UsageError, "one topic", "latest(orders)"),
         ("SELECT list(range) FROM range(1000000000)", OperationFailed, "more memory", "--memory"),
     ],

@@ -40,7 +40,7 @@ def ask(dash, text: str) -> None:
 
 def test_a_question_is_written_answered_filtered_and_kept(address):
     with dashboard(address, "sql") as dash:
-        dash.wait_for("press e to write a question")
+        dash.wait_for("press e to write a query")
         ask(dash, "SELECT colour FROM orders")
         dash.wait_for("press e to edit the statement")
         ask(dash, "SELECT customer, amount -- both\nFROM orders ORDER BY amount")

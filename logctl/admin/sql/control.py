@@ -82,7 +82,7 @@ class QuerySelection(NamedTuple):
 
     def check(self) -> None:
         if self.is_all == bool(self.words):
-            raise UsageError("name either queries or --all", "`logctl query list` shows the queries")
+            raise UsageError("give either query ids or --all", "`logctl query list` shows the queries")
 
     def chosen(self, definitions: SqlDefinitions) -> list[QueryDefinition]:
         if self.is_all:
@@ -105,7 +105,8 @@ class PauseQueries(NamedTuple):
         queries = self.selection.chosen(read_definitions(session.cluster, session.deadline))
         if self.is_paused and (of_flink := [query.id for query in queries if query.engine == "flink"]):
             raise UsageError(
-                f"Flink cannot pause a query, and runs {listed(of_flink)}", "name only queries of the engine logctl"
+                f"Flink cannot pause a query, and these queries run on Flink: {listed(of_flink)}",
+                "name only queries that do not run on Flink"
             )
         due = [query for query in queries if query.is_paused != self.is_paused]
         state = "already paused" if self.is_paused else "not paused"

@@ -140,8 +140,8 @@ def gateway_of(cluster: Cluster, deadline: Deadline) -> JsonService:
     service = service_of(cluster, FLINK, deadline)
     if len(service.urls) > 1:
         raise UsageError(
-            f"several Flink SQL gateways are named: {', '.join(service.urls)}",
-            "name one URL: a session exists only on the gateway that opened it",
+            f"several Flink SQL gateway URLs are configured: {', '.join(service.urls)}",
+            "give one URL: a session exists only on the gateway that opened it",
         )
     return service
 

@@ -114,7 +114,9 @@ def read_queries(session: Session, words: Sequence[str]) -> tuple[list[Described
     """The selected queries, and why others could not be read."""
     definitions = read_definitions(session.cluster, session.deadline)
     errors: dict[str, LogctlError] = {
-        key.removeprefix(QUERY_PREFIX): OperationFailed(f"the record {key} cannot be read: {why}", unreadable_hint(key))
+        key.removeprefix(QUERY_PREFIX): OperationFailed(
+            f"the stored definition {key} cannot be read: {why}", unreadable_hint(key)
+        )
         for key, why in definitions.unreadable.items()
         if key.startswith(QUERY_PREFIX) and not words
     }

@@ -90,7 +90,7 @@ class QuestionReads:
     def turn(self) -> None:
         """Report progress. Raises Cancelled."""
         if self._session.deadline.cancelled or (self.options.cancelled and self.options.cancelled.is_set()):
-            raise Cancelled("the question was cancelled")
+            raise Cancelled("the query was cancelled")
         if (progress := (self.offsets_read, max(self.offsets_read, self.offsets_total))) != self._reported:
             self._reported = progress
             self.options.on_progress(*progress)

@@ -27,7 +27,7 @@ _GREETING: Final = "End a statement with ';'. Tab completes, `help` shows exampl
 _HELP: Final = """\
 SHOW TOPICS;  SHOW STREAMS;  SHOW TABLES;  SHOW QUERIES;
 DESCRIBE orders;                                        the columns of a topic, stream or table
-SELECT customer, sum(amount) FROM orders GROUP BY 1;    a question, in DuckDB's SQL
+SELECT customer, sum(amount) FROM orders GROUP BY 1;    a one-time query, in DuckDB's SQL
 SELECT * FROM latest(customers);                        the last value of each key
 CREATE STREAM sales (customer VARCHAR, amount INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');
 SELECT * FROM sales EMIT CHANGES;                       new records, until Ctrl-C

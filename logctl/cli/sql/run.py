@@ -25,9 +25,9 @@ _REGISTRY_TIMEOUT_S: Final = 15.0
 
 _StateDir = Annotated[
     str | None,
-    typer.Option("--state-dir", metavar="DIR", help="Folder for the local state. Default: ~/.local/state/logctl/sql."),
+    typer.Option("--state-dir", metavar="DIR", help="Folder for query state. Default: ~/.local/state/logctl/sql."),
 ]
-_Memory = Annotated[str, typer.Option("--memory", metavar="SIZE", help="Memory limit of each query's database.")]
+_Memory = Annotated[str, typer.Option("--memory", metavar="SIZE", help="Memory limit of each query, such as 2GiB.")]
 _SessionTimeout = Annotated[
     str,
     typer.Option(
@@ -41,7 +41,7 @@ _IdleAfter = Annotated[
     typer.Option(
         "--idle-after",
         metavar="DURATION",
-        help="Time without new records after which a partition no longer keeps windows open.",
+        help="Time without new records, such as 30s, after which time windows close without waiting for a partition.",
     ),
 ]
 

@@ -40,7 +40,7 @@ _File = Annotated[
 ]
 _Strict = Annotated[bool, typer.Option("--strict", help="Fail at an unreadable record instead of counting it.")]
 _FromBeginning = Annotated[
-    bool, typer.Option("--from-beginning", help="Start push queries at the earliest offset instead of the end.")
+    bool, typer.Option("--from-beginning", help="Start a SELECT with EMIT at the earliest offset, not at the end.")
 ]
 _Engine = Annotated[SqlEngine, typer.Option("--engine", help="Engine that runs the queries.")]
 _Memory = Annotated[
@@ -51,9 +51,11 @@ _Masks = Annotated[
     _option("--mask", "RULE", "Replace a field by *** before SQL sees it: key, header:NAME or 'value:$.card'."),
 ]
 _AllowedFiles = Annotated[
-    list[str] | None, _option("--allow-file", "FILE", "Let questions read this CSV, JSON or Parquet file. Repeatable.")
+    list[str] | None, _option("--allow-file", "FILE", "Let a SELECT read this CSV, JSON or Parquet file. Repeatable.")
 ]
-_Parquet = Annotated[str | None, _option("--parquet", "FILE", "Write the result of a question to this Parquet file.")]
+_Parquet = Annotated[
+    str | None, _option("--parquet", "FILE", "Write the result of a SELECT without EMIT to this Parquet file.")
+]
 _Overwrite = Annotated[bool, typer.Option("--overwrite", help="With --parquet: replace the file if it exists.")]
 
 
@@ -114,7 +116,7 @@ def _carry_out_plan(common: StatementOptions, path: str, has_other_input: bool) 
     from logctl.cli.shell.session import connected
 
     if has_other_input:
-        raise UsageError("--plan cannot be combined with a statement, --file or options for queries")
+        raise UsageError("--plan cannot be combined with a statement, --file or query options such as --engine")
     with connected(common.target, common.timeout) as session:
         return carry_out_file(session, path, common.flags)
 
@@ -167,7 +169,7 @@ def _allowed_paths(name: str) -> tuple[str, ...]:
 
     if not os.path.isfile(name):
         cause = "is not a regular file" if os.path.exists(name) else "does not exist"
-        raise UsageError(f"--allow-file: {name} {cause}", "name each file that the question reads")
+        raise UsageError(f"--allow-file: {name} {cause}", "give the path of a file that the SELECT reads")
     return tuple(dict.fromkeys((name, os.path.abspath(name))))
 
 

@@ -64,7 +64,7 @@ class QueryRun:
             self._plan = plan_of(query)
         except UsageError as error:
             advice = "run the service with the version of logctl that created the query"
-            raise QueryFailed(f"the statement cannot be planned: {error.message}", advice) from None
+            raise QueryFailed(f"this logctl cannot run the query's statement: {error.message}", advice) from None
         self.state_rows = 0
         self._cluster = cluster
         self._query = query
@@ -99,8 +99,8 @@ class QueryRun:
         recovery = recovery_for(local, committed, has_outbox=outbox is not None, reported_read=reported_read)
         if recovery is QueryRecovery.IMPOSSIBLE:
             raise QueryFailed(
-                f"the offsets of group {self._query.group_id} have expired, or were deleted or reset, and this "
-                "instance has no state that shows which results were written"
+                f"the offsets of group {self._query.group_id} have expired, or were deleted or reset, so the "
+                "query cannot continue without repeating or losing results"
             )
         if recovery is QueryRecovery.START:
             self._start(store, partitions)

@@ -34,7 +34,7 @@ class QueryEngineParts(NamedTuple):
 
 
 def _impossible(reason: str) -> QueryFailed:
-    return QueryFailed(f"the local state is missing or outdated, and cannot be rebuilt exactly: {reason}")
+    return QueryFailed(f"the query's local state is missing or outdated, and cannot be rebuilt exactly: {reason}")
 
 
 def replay_spans(cluster: Cluster, plan: QueryPlan, checkpoint: QueryCheckpoint, deadline: Deadline) -> ReplaySpans:
@@ -71,7 +71,7 @@ def replay(
         unfinished = set(spans)
         while unfinished:
             if lifetime.cancelled:
-                raise Cancelled("the rebuild was stopped")
+                raise Cancelled("the rebuild of the query's state was stopped")
             (reader.pause if any(topic == table for topic, _ in unfinished) else reader.resume)(plan.source.topic)
             chunks = gather(reader, step_bytes)
             counts += count_records(chunks)

@@ -51,16 +51,16 @@ class FlinkQuestion:
             tree = sqlglot.parse_one(text, dialect="duckdb")
             scopes = traverse_scope(tree)
         except (SqlglotError, RecursionError) as error:
-            raise UsageError(f"the question cannot be translated for Flink: {_first_line(error)}") from None
+            raise UsageError(f"the SELECT cannot be translated for Flink: {_first_line(error)}") from None
         if not isinstance(tree, exp.Query):
-            raise unsupported("a question that is not a SELECT")
+            raise unsupported("a statement that is not a SELECT")
         self._tree = tree
         tables = [source for scope in scopes for source in scope.sources.values() if isinstance(source, exp.Table)]
         for table in tables:
             if not isinstance(table.this, exp.Identifier):
                 raise unsupported(f"{table.this.sql(dialect='duckdb')} in FROM")
             if table.db:
-                raise UsageError("a name with dots needs quotes with Flink", f'write "{table.db}.{table.name}"')
+                raise UsageError("on Flink, a table name with dots needs quotes", f'write "{table.db}.{table.name}"')
         self.names = list(dict.fromkeys(table.name for table in tables))
         """The streams and topics in FROM, as they were written."""
 
@@ -104,7 +104,7 @@ class FlinkQuestion:
                     database.execute(f"CREATE TABLE {quote_name(name)} ({listed})")
                 described = database.sql(self._text).description
             except duckdb.Error as error:
-                raise UsageError(f"the question is not valid: {_first_line(error)}") from None
+                raise UsageError(f"the SELECT is not valid: {_first_line(error)}") from None
         return [SqlColumn(name, str(type_)) for name, type_, *_ in described]
 
     def _qualified(self, inputs: Mapping[str, QuestionInput]) -> exp.Query:
@@ -118,7 +118,7 @@ class FlinkQuestion:
             tree = qualify(self._tree.copy(), dialect="duckdb", schema=schema)
             return annotate_types(tree, schema=schema, dialect="duckdb")
         except (SqlglotError, RecursionError) as error:
-            raise UsageError(f"the question cannot be translated for Flink: {_first_line(error)}") from None
+            raise UsageError(f"the SELECT cannot be translated for Flink: {_first_line(error)}") from None
 
 
 def _statement(tree: exp.Query, columns: Sequence[SqlColumn]) -> str:

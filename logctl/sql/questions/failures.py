@@ -27,7 +27,7 @@ def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlErr
     text = str(error)
     if isinstance(error, duckdb.OutOfMemoryException) or "Out of Memory Error" in text:
         return OperationFailed(
-            "the question needs more memory than its limit, or more temporary disk space than is free",
+            "the query needs more memory than its limit, or more temporary disk space than is free",
             "raise the limit with --memory, or select fewer columns and rows",
         )
     if isinstance(error, duckdb.PermissionException):
@@ -37,7 +37,7 @@ def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlErr
         )
     if isinstance(error, _MISTAKES):
         return UsageError(_sentence(text), "; ".join(remarks))
-    return OperationFailed(f"the question failed: {_sentence(text)}", "; ".join(remarks))
+    return OperationFailed(f"the query failed: {_sentence(text)}", "; ".join(remarks))
 
 
 def _sentence(text: str) -> str:

@@ -59,9 +59,9 @@ class QuestionSyntax:
             else:
                 self._visit(tree["statements"], frozenset())
         except RecursionError:
-            raise UsageError("the question is nested too deeply", "split it up with WITH") from None
+            raise UsageError("the SELECT is nested too deeply", "split it up with WITH") from None
         if len(self.tables) > MOST_TABLES:
-            raise UsageError(f"the question reads {len(self.tables)} tables; at most {MOST_TABLES} are supported")
+            raise UsageError(f"the SELECT reads {len(self.tables)} tables; at most {MOST_TABLES} are supported")
         self.needs_all_columns |= any(table.visible_name.lower() in self._whole_names for table in self.tables)
 
     def is_string(self, table: TableReference) -> bool:
@@ -169,14 +169,14 @@ def _single_statement(database: duckdb.DuckDBPyConnection, text: str) -> bytes:
     try:
         encoded = text.encode()
     except UnicodeEncodeError:
-        raise UsageError("the question is not valid UTF-8 text") from None
+        raise UsageError("the statement is not valid UTF-8 text") from None
     if b"\0" in encoded or len(encoded) > _MOST_TEXT_BYTES:
-        raise UsageError("a question has at most 1 MiB of text, without NUL characters")
+        raise UsageError("the statement is longer than 1 MiB or contains a NUL character")
     kinds = [statement.type.name for statement in database.extract_statements(text)]
     if len(kinds) != 1:
-        raise UsageError(f"a question is one statement, but the text has {len(kinds)}")
+        raise UsageError(f"expected one statement, but found {len(kinds)}")
     if kinds[0] != "SELECT" and not (kinds[0] == "MULTI" and "pivot" in text.lower()):
-        raise UsageError(f"a question is a SELECT; DuckDB's {kinds[0]} statement is not supported")
+        raise UsageError(f"expected a SELECT; DuckDB's {kinds[0]} statement is not supported")
     blanked = bytearray(encoded)
     for position, _ in duckdb.tokenize(text):
         if blanked[position : position + 1] == b";":

@@ -40,7 +40,7 @@ def _view(dashboard: Dashboard) -> SqlView:
 
 def _last_run(dashboard: Dashboard) -> QuestionRun:
     if (run := _view(dashboard).run) is None:
-        raise UsageError("no question was asked yet", "press e to write a question")
+        raise UsageError("no query has been run yet", "press e to write a query")
     return run
 
 
@@ -84,8 +84,8 @@ class SqlView(ResourceView):
     title = "SQL"
     actions = (
         Action("sql.edit", "Edit", _edit, "e"),
-        Action("sql.new", "New question", lambda dashboard, items: _edit(dashboard, items, is_new=True), "n"),
-        Action("sql.again", "Ask again", _ask_again, "r"),
+        Action("sql.new", "New query", lambda dashboard, items: _edit(dashboard, items, is_new=True), "n"),
+        Action("sql.again", "Run again", _ask_again, "r"),
         Action("sql.stop", "Stop", lambda dashboard, items: _last_run(dashboard).stop(), "x"),
         Action("sql.copy", "Copy as JSON", _copy, "c", SOME),
         Action("sql.messages", "Show the statement and its messages", _show_messages, "M", hint=False),
@@ -110,7 +110,7 @@ class SqlView(ResourceView):
 
         self.draft = text
         if app.cluster is None or self._pane is None:
-            raise UsageError("a dashboard recording does not include the records of topics")
+            raise UsageError("SQL cannot run on a dashboard recording, which does not include the records of topics")
         statement = single_statement(text)
         if writes(statement):
             if app.refusal_of_changes:
@@ -161,7 +161,7 @@ class SqlView(ResourceView):
     def notice(self) -> str:
         run = self.run
         if run is None:
-            return "press e to write a question, such as: SELECT * FROM orders LIMIT 10"
+            return "press e to write a query, such as: SELECT * FROM orders LIMIT 10"
         if run.is_running:
             return "waiting for new records…" if run.is_endless else "reading…"
         return "press e to edit the statement" if run.error or run.is_stopped else "the result has no rows"
