@@ -88,6 +88,18 @@ def test_a_masked_place_keeps_the_rest_with_its_digits() -> None:
     assert b"1.50" in value
 
 
+@pytest.mark.parametrize("rule", ["value:$.pay.card", "value:$.PAY.CARD", "value:$..Card"])
+def test_a_rule_matches_names_in_any_case(rule: str) -> None:
+    value = masked(rule, RECORD._replace(value=b'{"pay":{"card":1,"CARD":2},"PAY":{"cArd":3,"cards":4}}')).value
+    assert value == b'{"pay":{"card":"***","CARD":"***"},"PAY":{"cArd":"***","cards":4}}'
+
+
+def test_an_alias_matches_in_any_case_and_a_search_keeps_the_case() -> None:
+    path = parse_path("$.CARDNUMBER")
+    assert path.replaced({"card_number": 1}, "x", {"cardNumber": ["card_number"]}) == ({"card_number": "x"}, 1)
+    assert path.found({"cardNumber": 1}) == []
+
+
 def test_whole_parts_and_headers_are_masked() -> None:
     assert masked("key", RECORD).key == b"***"
     assert masked("value", RECORD).value == b"***"

@@ -28,11 +28,14 @@ class JsonPathStep(NamedTuple):
     key: str | int | None
     deep: bool = False
 
-    def places(self, node: Any) -> Iterator[Place]:
+    def places(self, node: Any, folded_names: Collection[str] = ()) -> Iterator[Place]:
+        """`folded_names`: match these names in any case, instead of the step's name."""
         for one in _with_descendants(node) if self.deep else (node,):
             if isinstance(one, dict):
                 if self.key is None:
                     yield from ((one, name) for name in one)
+                elif folded_names:
+                    yield from ((one, name) for name in one if _folded(name) in folded_names)
                 elif isinstance(self.key, str) and self.key in one:
                     yield one, self.key
             elif isinstance(one, list):
@@ -49,23 +52,34 @@ class JsonPath(NamedTuple):
 
     def found(self, document: Any) -> list[Any]:
         """The values that the path leads to."""
-        return [holder[key] for holder, key in self._places([document])]
+        return [holder[key] for holder, key in self._places([document], None)]
 
     def replaced(self, document: Any, substitute: Any, aliases: Aliases | None = None) -> tuple[Any, int]:
-        """The document with `substitute` in place of these values, and how many there were. Changes the document."""
+        """The document with `substitute` in place of these values, and how many there were. Changes the document.
+        Names match in any case."""
         root = [document]
-        places = self._places(root, aliases)
+        places = self._places(root, aliases or {})
         for holder, key in places:
             holder[key] = substitute
         return root[0], len(places)
 
-    def _places(self, root: list[Any], aliases: Aliases | None = None) -> list[Place]:
+    def _places(self, root: list[Any], aliases: Aliases | None) -> list[Place]:
+        """With `aliases`, names also match in any case."""
         level: list[Place] = [(root, 0)]
         for step in self.steps:
-            others = aliases.get(step.key, ()) if aliases and isinstance(step.key, str) else ()
-            spellings = [step, *(step._replace(key=name) for name in others)]
-            level = [place for holder, key in level for each in spellings for place in each.places(holder[key])]
+            names = _spellings(step.key, aliases) if aliases is not None and isinstance(step.key, str) else ()
+            level = [place for holder, key in level for place in step.places(holder[key], names)]
         return level
+
+
+def _folded(name: object) -> str:
+    """Equal for a name and its upper case, also for letters such as the dotless i."""
+    return str(name).upper().casefold()
+
+
+def _spellings(name: str, aliases: Aliases) -> set[str]:
+    folded = _folded(name)
+    return {folded, *(_folded(other) for alias in aliases if _folded(alias) == folded for other in aliases[alias])}
 
 
 def _with_descendants(node: Any) -> Iterator[Any]:

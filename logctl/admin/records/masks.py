@@ -9,7 +9,7 @@ or exported.
 A key or value in which a rule cannot look for its place is masked whole: text that is not JSON, JSON that names a field
 twice, an unknown schema, or more than a MiB. JSON inside of a string is text, and not looked into. A path may
 name the branch of an Avro union, as `record consume --decode` prints it, or leave it out. A Protobuf field matches by
-its name and by its JSON name.
+its name and by its JSON name. Names match in any case, as in SQL, whose results have fields in upper case.
 """
 
 from __future__ import annotations
