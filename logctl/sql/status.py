@@ -14,6 +14,9 @@ ELECTION_GROUP: Final = "logctl-sql"
 """The only member of this group is the instance that runs the queries."""
 HEARTBEAT_INTERVAL_MS: Final = 5_000
 STALE_AFTER_MS: Final = 30_000
+WATERMARK_AHEAD: Final = "the watermark is ahead of the clock"
+"""The beginning of the problem of a query that runs, and takes current records for late."""
+_GROUP_PREFIX: Final = "logctl-sql-"
 _VERSION: Final = 1
 
 QueryState = Literal["starting", "rebuilding", "running", "waiting", "paused", "failed", "stopped"]
@@ -23,7 +26,21 @@ query cannot go on until an operator acts. `stopped`: the instance has left the 
 
 def query_group(query_id: str) -> str:
     """The group that has the query's offsets. The transactional id is the same text."""
-    return f"logctl-sql-{query_id}"
+    return _GROUP_PREFIX + query_id
+
+
+def query_of_group(group: str) -> str | None:
+    """The id of the query that would have this group."""
+    query_id = group.removeprefix(_GROUP_PREFIX)
+    return query_id if query_id.startswith(("CSAS_", "CTAS_", "INSERTQUERY_")) and query_id != group else None
+
+
+def skip_advice(query_id: str) -> str:
+    """How to get past a record with a wrong time."""
+    return (
+        f"run `logctl query pause {query_id}`, then `logctl query restart {query_id} --from latest`, which drops the "
+        "state and skips the unread records"
+    )
 
 
 class QueryStatus(NamedTuple):

@@ -17,7 +17,7 @@ from logctl.admin.groups.kinds import Member
 from logctl.admin.groups.lag import PartitionLag
 from logctl.admin.groups.lag_verdict import LagVerdict
 from logctl.admin.moves.throttles import RATES, REPLICAS, Throttles
-from logctl.admin.nodes.checks import judge, verdict
+from logctl.admin.nodes.checks import HealthFinding, Severity, judge, verdict
 from logctl.admin.nodes.health import ClusterView, ReassignmentProgress
 from logctl.admin.nodes.health_monitor import HealthReport
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica
@@ -412,6 +412,21 @@ def test_a_stalled_group_leads_to_its_record():
     assert cause["remedies"][0]["record"] == {"topic": "orders", "partition": 1, "offset": 5078}
     assert commands(cause)[1] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
     assert "a group with members cannot be reset" in cause["hint"]
+
+
+@pytest.mark.parametrize(("word", "start"), [("stopped", 0), ("stalled", 0), ("stopped", 5100)])
+def test_the_group_of_a_continuous_query_is_never_to_be_reset(word, start):
+    member = MEMBER if word == "stalled" else None
+    [cause] = causes(backlogs=[backlog(word, name="logctl-sql-CSAS_BIG_1A2B3C", member=member, start=start)])
+    assert commands(cause)[0] == "query describe CSAS_BIG_1A2B3C"
+    assert not any("reset" in text or "skip" in text for text in (cause["hint"], *commands(cause)))
+
+
+def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
+    finding = HealthFinding("sql", Severity.WARNING, "service s2", "the local service s2 has died", "")
+    assert [cause["title"] for cause in causes_of(Evidence(SOUND, [finding], NOW_MS))] == [
+        "SQL service instance s2 is down"
+    ]
 
 
 def test_the_skipped_record_is_the_next_real_record_and_must_be_known():

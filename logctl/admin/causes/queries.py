@@ -15,7 +15,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, Cancelled, LogctlError
 from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition
-from logctl.sql.status import STALE_AFTER_MS
+from logctl.sql.status import STALE_AFTER_MS, WATERMARK_AHEAD
 
 if TYPE_CHECKING:
     from logctl.admin.sql.query_reads import QueryCondition
@@ -68,7 +68,7 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
             continue
         if is_unassigned and query.engine == "logctl":
             unassigned.append((query, condition))
-        elif is_unassigned or condition.state in ("failed", "waiting"):
+        elif is_unassigned or condition.state in ("failed", "waiting") or _drops_records(condition):
             findings.append(_warning(subject, condition.problem or f"the query is {condition.state}", condition.advice))
         elif condition.state == "unknown" and query.engine == "flink":
             sentence = f"the state of the query is unknown: {condition.problem}"
@@ -85,6 +85,10 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
     return findings
 
 
+def _drops_records(condition: QueryCondition) -> bool:
+    return condition.state == "running" and (condition.problem or "").startswith(WATERMARK_AHEAD)
+
+
 def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
     """Pure."""
     listing = read_remedy("list the queries", ["query", "list"])
@@ -97,7 +101,8 @@ def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
     for finding in stopped:
         query_id = finding.subject.removeprefix(_QUERY)
         remedies = [read_remedy("describe the query", ["query", "describe", query_id])]
-        title, detail = f"Query {query_id} has stopped", finding.sentence
+        event = "drops current records" if finding.sentence.startswith(WATERMARK_AHEAD) else "has stopped"
+        title, detail = f"Query {query_id} {event}", finding.sentence
         yield cause("query-stopped", "warning", finding.subject, title, detail, hint=finding.hint, remedies=remedies)
     for subject, title in ((_SERVICE, "No SQL service runs"), (_DEFINITIONS, "SQL definitions cannot be read")):
         yield from _joined_cause(unexplained, subject, title)

@@ -227,11 +227,14 @@ def _service_cause(finding: HealthFinding, kind: ServiceKind) -> Cause:
     has_problem = finding.sentence.startswith(f"the local {finding.subject}{_HAS_PROBLEM}")
     cannot_write = finding.sentence.startswith(_NO_WRITES)
     state = "cannot write" if cannot_write else "has a problem" if has_problem else "does not answer"
+    title = f"The {kind.title} {state}"
+    if kind is _SQL and finding.subject.startswith(_LOCAL):  # another instance may run the queries
+        title = f"SQL service instance {finding.subject.removeprefix(_LOCAL)} {state if has_problem else 'is down'}"
     return cause(
         "service-problem" if has_problem or cannot_write else "service-down",
         "warning",
         finding.subject,
-        f"The {kind.title} {state}",
+        title,
         finding.sentence,
         hint=finding.hint,
         remedies=[remedy],

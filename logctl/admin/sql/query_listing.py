@@ -23,7 +23,7 @@ class ListedQuery(TypedDict):
     late: Annotated[int | None, "records that came after their window's grace period"]
     unreadable: Annotated[int | None, "records that did not fit the declared format and columns"]
     failed_rows: Annotated[int | None, "rows for which an expression failed"]
-    problem: Annotated[str | None, "why the query does not run"]
+    problem: Annotated[str | None, "why the query does not run, or drops current records"]
 
 
 class ListedQueryPosition(TypedDict):

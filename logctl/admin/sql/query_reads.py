@@ -8,6 +8,7 @@ from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.admin.contexts.record_settings import record_settings
+from logctl.admin.listings.units import duration_text
 from logctl.admin.sql.definition_rules import find_queries, unreadable_hint
 from logctl.admin.sql.definition_store import read_definitions, read_statuses
 from logctl.admin.sql.query_listing import DescribedQuery, ListedQueryPosition
@@ -17,7 +18,7 @@ from logctl.client.names import is_pattern
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.sql.definitions import QUERY_PREFIX, QueryDefinition, SqlDefinitions
-from logctl.sql.status import QueryStatus
+from logctl.sql.status import WATERMARK_AHEAD, QueryStatus, skip_advice
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 
 START_SERVICE: Final = "start the SQL service with `logctl sql run`"
 UNASSIGNED: Final = "unassigned"
+_AHEAD_MAX_MS: Final = 3_600_000
+"""The default of message.timestamp.after.max.ms."""
 _PATIENCE_S: Final = 5.0
 _FLINK_STATES: Final = {"RUNNING": "running", "RESTARTING": "waiting", "FAILING": "waiting", "FAILED": "failed"}
 
@@ -80,7 +83,17 @@ def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms
         state = "pausing"
     elif not query.is_paused and state == "paused":
         state = "starting"
-    return QueryCondition(state, status.problem, status.advice, status.instance or None, status)
+    problem, advice = status.problem, status.advice
+    if not problem and (ahead_ms := (status.watermark_ms or 0) - now_ms) > _AHEAD_MAX_MS and _has_late_records(query):
+        problem = f"{WATERMARK_AHEAD} by {duration_text(ahead_ms)}, so records of the present are late"
+        advice = f"an input record has a time in the future: {skip_advice(query.id)}"
+    return QueryCondition(state, problem, advice, status.instance or None, status)
+
+
+def _has_late_records(query: QueryDefinition) -> bool:
+    """Whether the query has windows or joins two streams. Planning the statement would need the extra `sql`."""
+    is_stream_join = [relation.kind for relation in query.inputs] == ["STREAM", "STREAM"]
+    return is_stream_join or (query.sink.window_size_ms is not None and query.inputs[0].window_size_ms is None)
 
 
 def _job_condition(query: QueryDefinition, job: FlinkJob | None) -> QueryCondition:
