@@ -509,7 +509,8 @@ class Producer:
         refused = {entry.batch_index: entry.batch_index_error_message for entry in record_errors}
         for index, message in refused.items():
             if 0 <= index < len(batch.records):
-                self._fail(1, f"line {batch.lines[index]}: {message or 'the broker refused the record'}")
+                reason = message or "the broker refused the record"
+                self._fail(1, f"line {batch.lines[index]}: {reason}", "INVALID_RECORD")
         kept = [index for index in range(len(batch.records)) if index not in refused]
         if kept and len(kept) < len(batch.records):
             records = [batch.records[index] for index in kept]

@@ -113,10 +113,10 @@ def test_each_missing_right_is_named_and_the_query_goes_on_when_it_is_granted(tm
             grant("--group logctl-sql --operation Read")
             service.launch()
             for missing, permission in {
-                "Read on topic orders": "--topic orders --operation Read",
+                "needs Read on topic orders: ": "--topic orders --operation Read",
                 f"Write on transactional id {query.group_id}": f"--transactional-id {query.group_id} --operation Write",
                 f"Read on group {query.group_id}": f"--group {query.group_id} --operation Read",
-                "Write on topic filter: topic filter": "--topic filter --operation Write",
+                "needs Write on topic filter: topic filter": "--topic filter --operation Write",
             }.items():
                 service.wait_for_log(missing)
                 grant(permission)

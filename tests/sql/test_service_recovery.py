@@ -303,6 +303,16 @@ def test_a_result_that_is_too_large_waits_for_a_higher_limit(case_of) -> None:
     assert case.results() == [("a", "1"), ("b", "x" * 1000), ("c", "3")]
 
 
+def test_a_refused_timestamp_names_the_setting_and_the_way_on(case_of) -> None:
+    case = case_of(COPY)
+    case.topics.logctl("topic", "alter", case.sink, "--config", "message.timestamp.before.max.ms=0")
+    case.send(case.s, "a=1")
+    problem = case.problem()
+    assert "message.timestamp.before.max.ms" in problem.text
+    assert "line 1" not in problem.text
+    assert f"logctl query restart {case.query.id} --from latest" in problem.advice
+
+
 @pytest.mark.parametrize("role", ["input", "result"])
 def test_a_deleted_topic_is_waited_for_and_not_accepted_when_it_is_created_again(case_of, role: str) -> None:
     case = case_of(COPY)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -11,9 +12,13 @@ from logctl.client.chunk_reader import OffsetsGone, TopicCreatedAgain
 from logctl.client.transaction_errors import ProducerFenced, TransactionAbortable
 from logctl.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.sql.definitions import QueryDefinition
+from logctl.sql.status import skip_advice
 
 GRANT_ADVICE: Final = "add the right with `logctl acl grant`"
 _RETRIED: Final = "the service keeps trying"
+_LINES: Final = re.compile(r"^(?:line \d+|\d+ records of lines \d+ to \d+): ")
+"""The producer's numbers for the records of a step, which mean nothing to the operator."""
+_REFUSED_TOPIC: Final = re.compile(r"([\w.-]+): TOPIC_AUTHORIZATION_FAILED")
 
 
 class QueryFailed(OperationFailed):
@@ -59,24 +64,40 @@ def restart_advice(query: QueryDefinition) -> str:
 
 
 def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:
-    sink = query.sink.topic
+    sink, message = query.sink.topic, _LINES.sub("", error.message)
     rights = {
-        "TOPIC_AUTHORIZATION_FAILED": f"Read on topic {' and '.join(query.input_topics)}, and Write on topic {sink}",
+        "TOPIC_AUTHORIZATION_FAILED": _topic_right(message, query),
         "GROUP_AUTHORIZATION_FAILED": f"Read on group {query.group_id}",
         "TRANSACTIONAL_ID_AUTHORIZATION_FAILED": f"Write on transactional id {query.group_id}",
     }
     if isinstance(error, AccessDenied) and error.kafka_name in rights:
-        return QueryProblem(f"the service's login needs {rights[error.kafka_name]}: {error.message}", GRANT_ADVICE)
+        return QueryProblem(f"the service's login needs {rights[error.kafka_name]}: {message}", GRANT_ADVICE)
     if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
         return QueryProblem(
             f"a result is larger than topic {sink} accepts",
             f"raise the limit with `logctl topic alter {sink} --config max.message.bytes=BYTES`; no result is lost",
         )
-    if error.kafka_name in ("INVALID_RECORD", "INVALID_TIMESTAMP"):
+    if error.kafka_name == "INVALID_TIMESTAMP":
         return QueryProblem(
-            f"topic {sink} refuses a result: {error.message}",
-            f"change the topic's cleanup.policy or its limits for timestamps with `logctl topic alter {sink}`",
+            f"topic {sink} refuses a result whose ROWTIME is further from the clock than its "
+            f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
+            f"if the time is wrong, {skip_advice(query.id)}. If the time is right, raise the limit: "
+            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS`; a time in the future closes the "
+            "current windows",
+        )
+    if error.kafka_name == "INVALID_RECORD":
+        return QueryProblem(
+            f"topic {sink} refuses a result: {message}",
+            f"if results have no key, run `logctl topic alter {sink} --config cleanup.policy=delete`",
         )
     if isinstance(error, ProducerFenced):
         return QueryProblem(error.message, "the elected instance continues from the last commit")
-    return QueryProblem(error.message, error.hint or f"run `logctl cluster health`; {_RETRIED}")
+    return QueryProblem(message, error.hint or f"run `logctl cluster health`; {_RETRIED}")
+
+
+def _topic_right(message: str, query: QueryDefinition) -> str:
+    """The right on the topic that the refusal names; all rights on topics if it names none."""
+    rights = {topic: f"Read on topic {topic}" for topic in query.input_topics}
+    rights[query.sink.topic] = f"Write on topic {query.sink.topic}"
+    named = _REFUSED_TOPIC.search(message)
+    return rights[named[1]] if named and named[1] in rights else " and ".join(rights.values())
