@@ -132,6 +132,38 @@ def test_a_masked_number_is_null(operator, counts, emit):
     assert asked(operator, text, masks=("value:$.n",), from_beginning=True, strict=True)[0] == [("k5", None)]
 
 
+@pytest.mark.parametrize("emit", ["", "EMIT CHANGES LIMIT 1"])
+def test_a_mask_may_spell_a_field_as_sql_shows_it(operator, counts, emit):
+    text = f"SELECT k, n FROM counts WHERE k = 'k5' {emit}"
+    assert asked(operator, text, masks=("value:$.N",), from_beginning=True)[0] == [("k5", None)]
+
+
+def test_a_function_of_ksql_in_a_question_is_explained(operator, counts):
+    said = operator.sql("SELECT TIMESTAMPTOSTRING(ROWTIME, 'HH:mm') FROM counts", code=2).err
+    assert "TIMESTAMPTOSTRING is a function of KSQL" in said
+    assert "KSQL" not in operator.sql("SELECT nothing_like_it(n) FROM counts", code=2).err
+    assert asked(operator, "SELECT strftime(epoch_ms(ROWTIME), '%H:%M') FROM counts LIMIT 1")[0] == [("00:00",)]
+
+
+def test_a_declaration_is_repeated_after_its_schema_has_evolved(node, operator):
+    def schema(*fields: dict) -> str:
+        return json.dumps({"type": "record", "name": "Person", "fields": [{"type": "string", **f} for f in fields]})
+
+    create = "CREATE STREAM {} (k STRING KEY{}) WITH (KAFKA_TOPIC='evolved', VALUE_FORMAT='AVRO')".format
+    node.create_topic("evolved")
+    with running_registry() as registry:
+        flags = "--registry", registry.url, "-o", "csv"
+        registry.register("evolved-value", schema({"name": "name"}))
+        operator.sql(f"{create('early', '')}; INSERT INTO early VALUES ('a', 'x')", *flags)
+        assert "keeps its columns" not in operator.sql(create("early", ""), *flags).err
+        registry.register("evolved-value", schema({"name": "long", "aliases": ["name"]}, {"name": "e", "default": "d"}))
+        assert "stream EARLY keeps its columns, and the latest" in operator.sql(create("early", ""), *flags).err
+        for other in (create("early", "").replace("k STRING", "k INT"), create("early", ", e STRING")):
+            assert "with another definition" in operator.sql(other, *flags, code=1).err
+        operator.sql(create("later", ""), *flags)  # aliases and defaults are not applied
+        assert operator.sql("SELECT * FROM later", *flags).out.split() == ["K,LONG,E", "a,,"]
+
+
 def test_a_masked_key_cannot_be_looked_up(operator, counts):
     assert asked(operator, "SELECT n FROM counts WHERE k = 'k1'", masks=("key",)) == ([], 22)
 

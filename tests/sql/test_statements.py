@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import json
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -14,7 +15,7 @@ from support.registry import running_registry
 from support.sql_statements import LARGE, ORDERS, TOTALS, SqlOperator, order
 
 from logctl.admin.catalogue.cluster import HEALTH
-from logctl.admin.changes.snapshot import Wants, observe
+from logctl.admin.changes.snapshot import Topic, Wants, observe
 from logctl.admin.runner import Answer, plan_change
 from logctl.admin.sql import definition_actions, definition_store, flink_jobs
 from logctl.admin.sql.answer import SqlOptions
@@ -138,6 +139,15 @@ def test_refused_statements_leave_nothing_behind(operator) -> None:
     assert (operator.topics(), set(operator.definitions().relations)) == ({"orders", "LARGE"}, {"ORDERS", "LARGE"})
 
 
+def test_a_result_with_fewer_replicas_than_its_source_is_a_warning(operator, monkeypatch) -> None:
+    operator.apply(ORDERS)
+    assert "too few brokers" not in operator.apply(TOTALS).err
+    monkeypatch.setattr(Topic, "replication_factor", 3)  # as if two brokers were down
+    said = operator.run("query", "apply", LARGE, "--dry-run")
+    assert "topic LARGE gets 1 replica, and its source orders has 3" in said.out + said.err
+    assert "reassign execute --replication-factor LARGE=3" in said.out + said.err
+
+
 def test_masks_and_read_only_refuse_writes(operator) -> None:
     operator.apply(ORDERS, LARGE)
     masks = "-X", "logctl.mask=value:$.customer"
@@ -198,6 +208,16 @@ def test_an_undo_keeps_the_topic_while_another_query_reads_the_stream(operator) 
     operator.sql("DROP STREAM copied DELETE TOPIC", "-y")
     operator.run("audit", "undo", created, "-y")
     assert (operator.topics(), list(operator.definitions().relations)) == ({"orders"}, ["ORDERS"])
+
+
+def test_the_dry_run_of_an_undo_is_refused_as_the_undo_is(operator) -> None:
+    operator.apply(ORDERS)
+    created = operator.sql(TOTALS, "-o", "json").json["id"]
+    operator.run("audit", "undo", created, "--dry-run")
+    operator.run("query", "restart", "totals", "--from", "earliest", "-y")
+    for flag in ("--dry-run", "-y"):
+        said = operator.run("audit", "undo", created, flag, code=1).err
+        assert f"query {operator.query('TOTALS').id} writes to it" in said
 
 
 def test_a_statement_that_was_interrupted_after_its_topic_is_resumed(operator, monkeypatch) -> None:
@@ -284,7 +304,8 @@ def test_only_a_real_insert_registers_a_schema(operator) -> None:
 def test_a_refused_row_is_an_error(operator) -> None:
     operator.apply(ORDERS)
     operator.run("topic", "alter", "orders", "--config", "max.message.bytes=100", "-y")
-    assert "MESSAGE_TOO_LARGE" in operator.sql(f"INSERT INTO orders VALUES ('{'x' * 200}', 1)", code=1).err
+    said = operator.sql(f"INSERT INTO orders VALUES ('{'x' * 200}', 1)", code=1).err
+    assert all(text in said for text in ("row 1: ", "MESSAGE_TOO_LARGE"))
 
 
 def test_show_and_describe(operator) -> None:
@@ -462,6 +483,19 @@ def test_health_reports_stopped_queries(operator, monkeypatch) -> None:
     assert (cause["kind"], cause["detail"], cause["hint"]) == ("query-stopped", "the state is lost", "restart it")
     operator.report("TOTALS", "running", age_ms=60_000)
     assert [cause["title"] for cause in health(operator, code=1)["causes"]] == ["No SQL service runs"]
+
+
+def test_a_watermark_far_ahead_of_the_clock_is_a_warning_for_windows(operator) -> None:
+    operator.apply(ORDERS, LARGE, TOTALS.replace("GROUP BY", "WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY"))
+    in_2099_ms = 4_070_908_800_000
+    operator.report("LARGE", "running", watermark_ms=in_2099_ms)
+    operator.report("TOTALS", "running", watermark_ms=int(time.time() * 1000) + 60_000)
+    assert [query["problem"] for query in operator.listed()] == [None, None]
+    operator.report("TOTALS", "running", watermark_ms=in_2099_ms)
+    assert "the watermark is ahead of the clock by" in operator.listed("totals")[0]["problem"]
+    [cause], query_id = health(operator, code=1)["causes"], operator.query("TOTALS").id
+    assert cause["title"] == f"Query {query_id} drops current records"
+    assert f"logctl query restart {query_id} --from latest" in cause["hint"]
 
 
 def test_without_the_right_to_read_definitions_topics_still_answer(operator) -> None:

@@ -28,6 +28,7 @@ from logctl.sql.continuous.plan import QueryPlan, SqlExpression, SqlRelation
 from logctl.sql.definitions import RELATION_PREFIX, QueryDefinition, QueryEngine, plan_of
 from logctl.sql.formats.rules import check_formats, check_writable
 from logctl.sql.ksql.planning import declared_relation, plan_query
+from logctl.sql.ksql.relations import is_declared_by
 from logctl.sql.ksql.statements import CreateAsSelect, CreateRelation, InsertSelect, WithProperties
 
 if TYPE_CHECKING:
@@ -113,9 +114,14 @@ class _DefinitionDraft:
     # -- statements ----------------------------------------------------------------------------------------------------
 
     def _declare(self, statement: CreateRelation) -> None:
+        existing = self._existing(statement.name)
+        if existing is not None and is_declared_by(existing, statement):
+            self._keep(existing, statement, is_same=True)
+            self._warn_about_newer_schema(existing, statement)
+            return
         relation = declared_relation(statement, registry_schemas(self._session))
-        if (existing := self._existing(statement.name)) is not None:
-            self._keep(existing, statement, is_same=existing == relation)
+        if existing is not None:
+            self._keep(existing, statement, is_same=False)
             return
         check_name(relation.topic)
         check_formats(relation)
@@ -127,6 +133,14 @@ class _DefinitionDraft:
                 relation.topic, statement.properties.partitions, statement.properties.replicas, _settings(relation)
             )
         self._commit(relation)
+
+    def _warn_about_newer_schema(self, existing: SqlRelation, statement: CreateRelation) -> None:
+        kept = f"{label(existing)} keeps its columns"
+        try:
+            if declared_relation(statement, registry_schemas(self._session)) != existing:
+                self._warnings.append(f"{kept}, and the latest schema has others; to use those, DROP and CREATE it")
+        except UsageError as error:
+            self._warnings.append(f"{kept}, which cannot be compared with the latest schema: {error.message}")
 
     def _create_as(self, entry: CreateStatement, statement: CreateAsSelect) -> None:
         existing = self._existing(statement.name)
@@ -246,8 +260,13 @@ class _DefinitionDraft:
         for setting, value in self._settings_of(source).items():
             if setting in _INHERITED_SETTINGS and (plan.sink.kind == "STREAM" or setting != "retention.ms"):
                 settings[setting] = value
-        if replicas is not None:
-            replicas = min(replicas, len(self._session.cluster.brokers))
+        brokers = len(self._session.cluster.brokers)
+        if properties.replicas is None and replicas is not None and replicas > brokers:
+            self._warnings.append(
+                f"topic {name} gets {counted(brokers, 'replica')}, and its source {source} has {replicas}: too few "
+                f"brokers run. When they are back, run `logctl reassign execute --replication-factor {name}={replicas}`"
+            )
+            replicas = brokers
         self._new_topics[name] = CreateTopic(
             name, properties.partitions or partitions, properties.replicas or replicas, settings
         )

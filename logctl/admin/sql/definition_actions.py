@@ -48,6 +48,7 @@ def _rehearse(cluster: Cluster, deadline: Deadline) -> Outcomes:
 def _edit(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
     edit = DefinitionEdit.from_arguments(arguments)
     if dry:
+        apply_edit(read_definitions(cluster, deadline), edit)  # an undo or a plan file may break a rule by now
         return _rehearse(cluster, deadline)
     sentences = {
         **{Resource(QUERY, query_id): f"terminated query {query_id}" for query_id in edit.terminated_queries},

@@ -5,6 +5,7 @@ The plan holds the statement, not its records: encoding may register a schema, w
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -99,7 +100,8 @@ def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, 
     tally, resource = producer.tally, relation_resource(relation)
     if tally.acknowledged != len(records):
         kind = DeadlineExceeded if tally.unknown else OperationFailed
-        message = f"{tally.acknowledged} of {counted(len(records), 'row')} were written: {'; '.join(tally.failures)}"
+        failures = (re.sub(r"^(\d+ records of )?line", r"\1row", failure) for failure in tally.failures)
+        message = f"{tally.acknowledged} of {counted(len(records), 'row')} were written: {'; '.join(failures)}"
         raise kind(message, f"read topic {relation.topic} before you repeat the statement" if len(records) > 1 else "")
     outcomes = ExplainedOutcomes([resource])
     outcomes.seen[resource] = {"rows": len(records)}

@@ -27,8 +27,8 @@ def declared_relation(statement: CreateRelation, schemas: SqlSchemas | None) -> 
     """Key columns come first. The registry is asked only for a key or value that has a format with a schema and no
     columns in the statement. Raises UsageError."""
     properties = statement.properties
-    topic, position = properties.topic or statement.name, properties.position
-    key_format, value_format = properties.key_format or "KAFKA", properties.value_format or "JSON"
+    bare, position = _with_columns(statement, ()), properties.position
+    topic, key_format, value_format = bare.topic, bare.key_format, bare.value_format
     keys = [column for column in statement.columns if column.is_key]
     values = [column for column in statement.columns if not column.is_key]
     if not keys and key_format in SCHEMA_FORMATS:
@@ -46,19 +46,35 @@ def declared_relation(statement: CreateRelation, schemas: SqlSchemas | None) -> 
         raise refusal(position, f"The table {statement.name} has no PRIMARY KEY.", hint)
     if properties.window_size_ms is not None and not keys:
         raise refusal(position, "WINDOW_TYPE needs a key column.")
-    relation = SqlRelation(
+    relation = _with_columns(statement, (*keys, *values))
+    check_relation(relation, position)
+    return relation
+
+
+def is_declared_by(relation: SqlRelation, statement: CreateRelation) -> bool:
+    """Columns that the statement leaves to the registry may be any: the schema may have evolved since."""
+    keys = [column for column in statement.columns if column.is_key]
+    values = [column for column in statement.columns if not column.is_key]
+    if not keys and relation.key_format in SCHEMA_FORMATS:
+        keys = list(relation.key_columns)
+    if not values and relation.value_format in SCHEMA_FORMATS:
+        values = list(relation.value_columns)
+    return _with_columns(statement, (*keys, *values)) == relation
+
+
+def _with_columns(statement: CreateRelation, columns: tuple[SqlColumn, ...]) -> SqlRelation:
+    properties = statement.properties
+    return SqlRelation(
         statement.name,
         statement.kind,
-        topic,
-        (*keys, *values),
-        key_format,
-        value_format,
+        properties.topic or statement.name,
+        columns,
+        properties.key_format or "KAFKA",
+        properties.value_format or "JSON",
         properties.timestamp_column,
         properties.timestamp_format,
         properties.window_size_ms,
     )
-    check_relation(relation, position)
-    return relation
 
 
 def check_relation(relation: SqlRelation, position: TextPosition) -> None:

@@ -14,6 +14,7 @@ _UNKNOWN_COLUMN: Final = re.compile(
     r"Referenced (column|table) .* (was )?not found|Could not find key|does not have a column|"
     r"does not exist on (left|right) side|in EXCLUDE list not found|No matching columns"
 )
+_UNKNOWN_FUNCTION: Final = re.compile(r"Function with name (\w+) does not exist")
 _MISTAKES: Final = (duckdb.ProgrammingError, duckdb.NotSupportedError)
 _LONGEST_MESSAGE: Final = 600
 
@@ -35,9 +36,21 @@ def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlErr
             f"a query may read only files given with --allow-file: {_sentence(text).partition(' - ')[0]}",
             "name the file with --allow-file",
         )
+    if (unknown := _UNKNOWN_FUNCTION.search(text)) and _is_ksql_function(name := unknown[1].upper()):
+        return UsageError(
+            f"{name} is a function of KSQL, and a SELECT without EMIT takes DuckDB's functions",
+            "use DuckDB's function, such as strftime(epoch_ms(ROWTIME), '%H:%M') for a time as text, or add EMIT "
+            "CHANGES to a SELECT from a declared stream or table",
+        )
     if isinstance(error, _MISTAKES):
         return UsageError(_sentence(text), "; ".join(remarks))
     return OperationFailed(f"the query failed: {_sentence(text)}", "; ".join(remarks))
+
+
+def _is_ksql_function(name: str) -> bool:
+    from logctl.sql.ksql.functions import AGGREGATES, FUNCTIONS
+
+    return name in FUNCTIONS or name in AGGREGATES
 
 
 def _sentence(text: str) -> str:
