@@ -179,7 +179,7 @@ def test_the_watch_restarts_a_task_until_it_runs(logctl, worker, tmp_path):
         [sys.executable, "-m", "logctl", *words.split(), worker.url], stderr=output
     ) as watch:
         try:
-            wait_until(lambda: "not restarted again within 400 ms" in log.read_text(), "two restarts", PATIENCE_S)
+            wait_until(lambda: "not restarted for at least 400 ms" in log.read_text(), "two restarts", PATIENCE_S)
             (tmp_path / "broken").unlink()
             wait_until(lambda: "watched: running, 1 of 1 task running" in log.read_text(), "the repair", PATIENCE_S)
         finally:

@@ -139,7 +139,7 @@ def test_parameters_get_their_types_and_defaults() -> None:
         ({}, "a needs the parameter topic: The topic."),
         ({"topic": "a b"}, "topic: 'a b' is not the name of a topic"),
         ({"topic": "a", "factor": "x"}, "factor: 'x' is not a whole number"),
-        ({"topic": "a", "factor": "0"}, "factor: 0 does not meet `value > 0`"),
+        ({"topic": "a", "factor": "0"}, "parameter factor: 0 does not meet the condition `value > 0`"),
         ({"topic": "a", "mode": "slow"}, "mode: 'slow' is not one of fast, safe"),
         ({"topic": "a", "more": "1"}, "a has no parameter 'more'"),
     ],

@@ -200,7 +200,7 @@ def test_a_file_for_another_python_is_refused_before_anything_is_copied(machine:
     other = executable(tmp_path / "other", "crc.cpython-39-riscv64-linux-gnu.so")
     done = run_command("node", "install", "kafka-1", *machine.flags, "--executable", str(other))
     assert done.code == 1
-    assert "has .cpython-39-riscv64-linux-gnu.so modules" in done.err
+    assert "was built with type .cpython-39-riscv64-linux-gnu.so" in done.err
     assert not machine.home.exists()
 
 

@@ -409,7 +409,7 @@ def _password(arguments: Mapping[str, Any]) -> Secret:
 
     found = resolve(arguments["password_from"], purpose, _nobody_to_ask)
     if not found:
-        raise UsageError(f"{purpose} is empty at {arguments['password_from']}")
+        raise UsageError(f"{purpose} is empty at {arguments['password_from']}", "store the password there")
     return found
 
 

@@ -99,7 +99,9 @@ def diff(
     if file is None:
         return diff_view(session, versions_diff(session, subject, old, new), exit_code)
     if new is not None:
-        raise UsageError("--file is compared with one version, but two were named")
+        raise UsageError(
+            "--file is compared with one version of the subject, but two were named", "leave out one version, or --file"
+        )
     return diff_view(session, file_diff(session, subject, old, file, file_format, reference or {}), exit_code)
 
 

@@ -547,7 +547,8 @@ class _Run:
             # A rolling operation ends at its first failure; the other nodes were not touched.
             if len(failed) == changes:
                 raise errors[0]
-            raise PartialFailure(f"{len(failed)} of {changes} nodes were not done", [errors[0].message], errors[0].hint)
+            message = f"the operation was not completed on {len(failed)} of {changes} nodes"
+            raise PartialFailure(message, [errors[0].message], errors[0].hint)
         if len(failed) == changes:
             kinds = {type(error) for error in errors}
             kind = kinds.pop() if len(kinds) == 1 else OperationFailed

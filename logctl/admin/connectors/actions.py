@@ -47,7 +47,10 @@ def _config(present: Mapping[str, str], arguments: Arguments) -> dict[str, str]:
     changed = {key: revealed(value) for key, value in arguments["set"].items()}
     for key, value in changed.items():
         if HIDDEN in value:
-            raise UsageError(f"connector {arguments['name']}: {key} contains {HIDDEN} in place of a secret")
+            raise UsageError(
+                f"connector {arguments['name']}: {key} contains {HIDDEN} in place of a secret",
+                "write the whole value, or a reference to a config provider such as ${env:NAME}",
+            )
     return {key: value for key, value in present.items() if key not in arguments["unset"]} | changed
 
 

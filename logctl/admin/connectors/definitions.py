@@ -46,7 +46,10 @@ class ConnectorDefinition(NamedTuple):
         if not self.name.isprintable() or self.name != self.name.strip():
             raise UsageError(f"{lead}the connector name {self.name!r} has control characters or surrounding blanks")
         if self.config.get("name", self.name) != self.name:
-            raise UsageError(f"{lead}the connector is named {self.name}, but its setting `name` differs")
+            raise UsageError(
+                f"{lead}the connector is named {self.name}, but its setting `name` differs",
+                "use the same name in both places, or remove the setting",
+            )
         if not self.config.get(CLASS, "").strip():
             raise UsageError(f"{lead}connector {self.name} has no {CLASS}", "see `logctl connector plugins`")
 
@@ -58,7 +61,9 @@ def read_definitions(paths: Iterable[str], name: str | None = None) -> tuple[Con
     if name is None:
         return tuple(found)
     if len(found) > 1:
-        raise UsageError(f"--name is for one connector, but the files define {len(found)}")
+        raise UsageError(
+            f"--name is for one connector, but the files define {len(found)} connectors", "leave out --name"
+        )
     return (found[0]._replace(name=name, config={**found[0].config, "name": name}),)
 
 

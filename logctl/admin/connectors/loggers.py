@@ -22,7 +22,9 @@ def read_loggers(api: ConnectApi) -> dict[str, Mapping[str, Any]]:
     loggers = api.find("/admin/loggers")
     if loggers is None:
         hint = "if the worker has admin.listeners, give that address with --connect"
-        raise OperationFailed(f"the Connect worker at {api.service.url} does not offer its loggers", hint)
+        raise OperationFailed(
+            f"the Connect worker at {api.service.url} does not serve its log levels (/admin/loggers)", hint
+        )
     return dict(sorted(loggers.items()))
 
 

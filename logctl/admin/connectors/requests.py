@@ -89,7 +89,9 @@ class PatchSettings(NamedTuple):
         if not self.settings and not self.unset:
             raise UsageError("no setting was given", "give NAME=VALUE, or --unset NAME")
         if both := sorted(set(self.unset).intersection(self.settings)):
-            raise UsageError(f"{both[0]} is both set and unset")
+            raise UsageError(
+                f"setting {both[0]} is both set and unset", f"give either {both[0]}=VALUE or --unset {both[0]}"
+            )
         if "name" in (*self.settings, *self.unset) or CLASS in self.unset:
             raise UsageError(f"a connector's name cannot be changed, and its {CLASS} cannot be unset")
         refuse_clear_secrets(self.settings, NO_PASSWORDS)

@@ -87,5 +87,5 @@ class Supervision(NamedTuple):
                 for name in schedule.due(has_failed, time.monotonic()):
                     yield operation._replace(names=(name,))
                     wait = duration_text(schedule.restarted(name, time.monotonic()) * 1000)
-                    session.front_end.note(f"connector {name} is not restarted again within {wait}")
+                    session.front_end.note(f"if connector {name} fails again, it is not restarted for at least {wait}")
             time.sleep(self.interval_s)

@@ -161,7 +161,10 @@ def check_setting(name: str, value: str) -> None:
     if not _SETTING.fullmatch(name):
         raise UsageError(f"{name!r} cannot be the name of a setting", "use only letters, digits, '.', '_' and '-'")
     if name in _OWN_FIELDS:
-        raise UsageError(f"{name} has its own field in the inventory", f"use the field {_OWN_FIELDS[name]}")
+        raise UsageError(
+            f"{name} has its own field in the inventory, and cannot be given as a setting",
+            f"set `{_OWN_FIELDS[name]}` in the node's inventory entry instead",
+        )
     refuse_secret(name, value)
 
 

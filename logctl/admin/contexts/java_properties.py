@@ -57,7 +57,10 @@ def _tls(settings: TlsSettings) -> dict[str, str]:
         properties["ssl.enabled.protocols"] = ",".join(settings.versions)
     if settings.trust is not None:
         if settings.trust.path and os.path.isdir(settings.trust.path):
-            raise UsageError(f"{settings.trust.name}: Java's clients cannot trust a folder", "name a file instead")
+            raise UsageError(
+                f"{settings.trust.name}: Java's clients cannot read CA certificates from a folder",
+                "name a PEM file with the CA certificates instead",
+            )
         properties["ssl.truststore.type"] = "PEM"
         properties["ssl.truststore.certificates"] = trusted_pem(settings.trust).decode()
     if settings.identity is not None:

@@ -30,7 +30,9 @@ class MoveLimits(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if any(limit is not None and limit <= 0 for limit in (self.at_once, self.per_broker)):
-            raise UsageError("the number of partitions to move at a time must be 1 or more")
+            raise UsageError(
+                "the number of partitions to move at a time must be 1 or more", "check --batch and --per-broker"
+            )
         check_gates(self.allowed)
 
     def warnings(self) -> tuple[str, ...]:

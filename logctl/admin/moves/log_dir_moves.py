@@ -55,7 +55,7 @@ class MoveBetweenLogDirs(NamedTuple):
         check_gates(self.allowed)
         if bool(self.places) != bool(self.to):
             raise UsageError(
-                "partitions and --to must be given together",
+                "the partitions to move and their target log directory (--to) must be given together",
                 "omit both partitions and --to to balance the log directories by size",
             )
 

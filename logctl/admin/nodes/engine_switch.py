@@ -57,7 +57,7 @@ class SwitchLocalNodes(NamedTuple):
         if self.engine == "apache" and mode != "require":
             raise Declined(
                 f"Apache Kafka has no listeners that serve both TLS and plain connections, as ssl.mode={mode} asks for",
-                "finish `logctl node secure` first",
+                "run the remaining stages of `logctl node secure`, up to `require`, then repeat the command",
             )
 
     def wants(self) -> Wants:

@@ -157,7 +157,7 @@ class LocalNodeService:
     def check_alive(self) -> None:
         if not self.describe().is_running:
             raise OperationFailed(
-                f"node {self.node_id} has ended after its restart",
+                f"node {self.node_id} exited after its restart",
                 f"no other node was stopped; see the node's log, {self._log_dir}.log",
             )
 

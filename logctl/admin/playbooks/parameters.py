@@ -107,7 +107,10 @@ def _check(parameter: PlaybookParameter, values: Mapping[str, Any]) -> None:
     if parameter.check is None or value is None:
         return
     if not evaluate(parameter.check.truth, parameter.check.names, {**values, "value": value}):
-        raise UsageError(f"{parameter.name}: {value!r} does not meet `{parameter.check.text}`", parameter.description)
+        raise UsageError(
+            f"parameter {parameter.name}: {value!r} does not meet the condition `{parameter.check.text}`",
+            parameter.description,
+        )
 
 
 def given_pairs(pairs: list[str]) -> dict[str, str]:

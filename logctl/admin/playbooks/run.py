@@ -374,7 +374,7 @@ class PlaybookRun:
         if isinstance(act, ApprovalAct):
             question = shown(variables.filled(act.question, self._now()))
             if not self._front.approve(question):
-                raise Declined(f"not approved: {question}")
+                raise Declined(f"the playbook step was not approved: {question}")
             return True
         assert isinstance(act, TellAct)
         text = variables.filled(act.text, self._now())

@@ -94,7 +94,8 @@ def glance(cluster: Cluster, wanted: Mapping[TopicPartition, Span], deadline: De
             backoff.pause(patience)
             cluster.refresh(deadline, sorted({topic for topic, _ in trouble}))
     for place in pending:
-        seen.failures[place] = trouble.get(place) or DeadlineExceeded(f"{_where(place)} was not read in time")
+        late = DeadlineExceeded(f"{_where(place)} was not read before the timeout")
+        seen.failures[place] = trouble.get(place) or late
     return seen
 
 

@@ -161,7 +161,7 @@ def _part_of(item: Mapping[str, Any], name: str, number: int, is_encoded: bool) 
     schema_id, message = _number_of(item, f"{name}_schema_id", number, -1), item.get(f"{name}_message")
     if not is_encoded and schema_id < 0:
         if message is not None or item.get(f"{name}_schema_id") is not None:
-            raise UsageError(f"line {number}: {name}_schema_id must be the id of a schema")
+            raise UsageError(f"line {number}: {name}_schema_id must be the number of a schema in the registry")
         return _bytes_of(item, name, number)
     if item.get(f"{name}_encoding") is not None:
         hint = f"a schema encodes JSON; stored bytes are written without {name}_schema_id and without schema options"

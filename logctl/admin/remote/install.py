@@ -136,8 +136,8 @@ class InstallNodes(NamedTuple):
         built_for = self.executable.suffix
         if built_for not in ("", seen["suffix"]):
             raise OperationFailed(
-                f"the Python on {host.name} loads {seen['suffix']} modules, "
-                f"but {self.executable.path} has {built_for} modules",
+                f"the Python on {host.name} needs extension modules of type {seen['suffix']}, "
+                f"but {self.executable.path} was built with type {built_for}",
                 "build the executable with the same minor version of Python on the same platform",
             )
         settings, unit = _settings_file(node), self._unit_file(node, seen["python"])

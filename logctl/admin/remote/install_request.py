@@ -208,7 +208,8 @@ class _Site:
         missing, installed = missing_protections(settings), self._found.installed()
         if self._is_secured and not is_secured(settings):
             raise UsageError(
-                f"the cluster is secured with its own CA, but {host.name} would have another keystore or principal",
+                f"the cluster is secured with its own CA, but the settings of {host.name} name another keystore or "
+                "principal mapping",
                 "remove ssl.keystore.location and the principal mapping rules from the node's settings",
             )
         if self._is_secured:

@@ -126,7 +126,10 @@ def running_membership(session: Session, site: SiteSurvey, deadline: Deadline) -
     known = {key: address for settings in site.installed().values() for key, address in static_voters(settings).items()}
     known |= {key: text.split(", ")[0].partition("://")[2] for key, text in quorum.addresses.items() if text}
     if unknown := [voter.node_id for voter in quorum.voters if voter.node_id not in known]:
-        raise OperationFailed(f"neither the cluster nor a machine's settings give the address of voter {unknown[0]}")
+        raise OperationFailed(
+            f"the address of quorum voter {unknown[0]} is unknown: the cluster does not report the address, "
+            f"and no installed node lists it in {STATIC_VOTERS}"
+        )
     voters = {voter.node_id: known[voter.node_id] for voter in quorum.voters}
     return Membership(voters, not (kraft and kraft.level), quorum=quorum)
 

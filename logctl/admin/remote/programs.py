@@ -103,7 +103,7 @@ def _unit_of(nodes: RemoteNodes, host: RemoteHost) -> str:
     text = node_texts(nodes, host, Deadline(_QUERY_S)).get(path, "")
     if "ExecStart" not in unit_entries(text):
         raise OperationFailed(
-            f"{host.name} has no unit {path} from `logctl node install`",
+            f"{host.name} has no systemd unit {path} that was written by `logctl node install`",
             "for other installations, use `logctl node restart --rolling --before COMMAND`",
         )
     return text
@@ -136,8 +136,8 @@ class ProgramChoice(NamedTuple):
             digest = self.executable.digest
             if self.executable.suffix not in ("", installed.suffix):
                 raise OperationFailed(
-                    f"the Python on {host.name} loads {installed.suffix} modules, "
-                    f"but {self.executable.path} has {self.executable.suffix} modules",
+                    f"the Python on {host.name} needs extension modules of type {installed.suffix}, "
+                    f"but {self.executable.path} was built with type {self.executable.suffix}",
                     "build the executable with the same minor version of Python on the same platform",
                 )
         if self.engine not in (None, flags.engine):

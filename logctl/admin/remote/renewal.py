@@ -113,10 +113,10 @@ class RenewalRequest(NamedTuple):
 def _refuse_unsecured(machines: Mapping[str, MachineSurvey]) -> None:
     hint = "for certificates from elsewhere, use the playbook rotate-tls-certificates"
     if not machines:
-        raise OperationFailed("no machine of the inventory has a node from `logctl node install`", hint)
+        raise OperationFailed("no machine of the inventory has a node installed with `logctl node install`", hint)
     for name, machine in machines.items():
         if not is_secured(machine.settings):
-            raise OperationFailed(f"{name} has no node from `logctl node install --secure`", hint)
+            raise OperationFailed(f"{name} has no node installed with `logctl node install --secure`", hint)
 
 
 class _RenewedNode(NamedTuple):

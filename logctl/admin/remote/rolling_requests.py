@@ -62,7 +62,10 @@ class RollingRestart(NamedTuple):
         if bool(self.target.nodes) == self.rolling:
             raise UsageError("give either the ids of the nodes to restart, or --rolling for all nodes")
         if self.target.ssh and self.target.data is not None:
-            raise UsageError("--data names local nodes, but --ssh and --before are for other machines")
+            raise UsageError(
+                "--data cannot be combined with --ssh or --before",
+                "use --data for nodes on this machine, and --ssh or --before for nodes on other machines",
+            )
 
     def resolve(self, session: Session) -> Operation:
         if not self.target.is_remote(session):
@@ -121,7 +124,10 @@ class Upgrade(NamedTuple):
 
 def _check_home(kafka_home: str | None) -> None:
     if kafka_home is not None and not (kafka_home.startswith("/") and kafka_home.isprintable()):
-        raise UsageError(f"--kafka-home {kafka_home!r} is not an absolute path", "name the folder on the machines")
+        raise UsageError(
+            f"--kafka-home {kafka_home!r} is not an absolute path",
+            "give the full path of Apache Kafka's folder on the remote machines, such as /opt/kafka",
+        )
 
 
 def _replacement(

@@ -58,7 +58,7 @@ class DeleteSchemas(NamedTuple):
         if self.version is not None and len(self.subjects) != 1:
             raise UsageError("--version applies to one subject", "name one subject, or leave out --version")
         if self.version is not None and self.version < 1:
-            raise UsageError(f"{self.version} is not a version", "give a number from 1")
+            raise UsageError(f"{self.version} is not a version of a schema", "give a version number of 1 or more")
         for subject in self.subjects:
             check_subject(subject)
 

@@ -141,7 +141,10 @@ def _inside(folder: Path, file: str) -> Path:
     """`folder` is a real path. An export from elsewhere must not make logctl send, replace or remove other files."""
     path = Path(os.path.realpath(folder / file))
     if not path.is_relative_to(folder):
-        raise UsageError(f"{folder / MANIFEST}: the file {file} lies outside the export")
+        raise UsageError(
+            f"{folder / MANIFEST}: the file {file} lies outside the export folder",
+            "correct the path in the manifest, or export the schemas again",
+        )
     return path
 
 

@@ -175,7 +175,7 @@ def files_check_view(
     problems = judge_files(file, earlier, format_name, references, level)
     compared = list(enumerate(earlier, 1))[0 if level.endswith("_TRANSITIVE") else -1 :]
     if len(compared) < len(earlier):
-        session.front_end.warn(f"at the level {level} only the last --against file is compared")
+        session.front_end.warn(f"compatibility level {level} compares only the last --against file")
     target = ", ".join(f"{source_name(path)} (version {number})" for number, path in compared)
     return _check_view(session, source_name(file), target, level, problems)
 

@@ -68,5 +68,5 @@ def parse_version(text: str) -> int:
     if text == LATEST:
         return -1
     if not (text.isascii() and text.isdigit() and len(text) <= 10 and 1 <= int(text) <= _VERSION_MAX):
-        raise UsageError(f"{text!r} is not a version", "give a number from 1, or `latest`")
+        raise UsageError(f"{text!r} is not a version of a schema", "give a version number of 1 or more, or `latest`")
     return int(text)

@@ -63,7 +63,7 @@ def mode_refusal(subject: str | None, mode: str | None) -> OperationFailed:
     hint = f"allow changes with `logctl schema mode READWRITE {target}`"
     if mode == IMPORT:
         hint = f"finish an interrupted import with `logctl audit resume`, or {hint}"
-    return OperationFailed(f"{_owner(subject)} is in mode {mode}", hint)
+    return OperationFailed(f"{_owner(subject)} is in mode {mode}, which does not allow this change", hint)
 
 
 @contextmanager
@@ -182,7 +182,10 @@ def _set_mode(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     subject, mode, force = arguments["subject"], arguments["value"], bool(arguments["force"])
     registry = registry_of(cluster, deadline)
     if mode == IMPORT and not force and (registry.subjects() if subject is None else registry.versions(subject)):
-        raise OperationFailed(f"{_owner(subject)} has schemas already", "add --force to set the mode IMPORT anyway")
+        raise OperationFailed(
+            f"{_owner(subject)} has schemas already, and the mode IMPORT expects none",
+            "add --force to set the mode IMPORT anyway",
+        )
     if not dry:
         registry.set_mode(subject, mode, force=True)  # without force, Confluent drops soft-deleted versions
     return _done(subject, MODE, mode)

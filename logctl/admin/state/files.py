@@ -379,6 +379,6 @@ def read_quotas(path: str) -> list[Quota]:
 def _entries(path: str, kind: str) -> Iterator[Value]:
     documents = read_documents(path)
     if not documents:
-        raise UsageError(f"{path}: the file is empty", f"add a list `{kind}` to the file")
+        raise UsageError(f"{path}: the file is empty", f"add the key `{kind}:` with a list of entries to the file")
     for document in documents:
         yield from document.fields((*_FIELDS, *_OF_A_LISTING), required=(kind,))[kind].each()

@@ -93,7 +93,9 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
     for topic in topics:
         if topic in triggers and triggers[topic].pid is not None:
             hint = "wait for the other process to finish; it restores the topic's settings"
-            raise Declined(f"process {triggers[topic].pid} is triggering the compaction of topic {topic}", hint)
+            raise Declined(
+                f"another logctl process ({triggers[topic].pid}) is triggering the compaction of topic {topic}", hint
+            )
 
 
 # -- triggering --------------------------------------------------------------------------------------------------------
