@@ -452,7 +452,7 @@ class Producer:
         else:
             self.tally.unknown += len(batch.records)
             hint = "use --acks all, without --no-idempotent: an idempotent producer can retry safely"
-            self._halt(DeadlineExceeded(f"{error.message}; a retry could duplicate records", hint))
+            self._halt(DeadlineExceeded(f"{error.message}; not retried: a retry could duplicate records", hint))
 
     def _settle(self, flight: Flight) -> None:
         answers = {

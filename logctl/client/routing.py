@@ -109,7 +109,7 @@ class Metadata(NamedTuple):
 
 
 def _refuse_to_ask(purpose: str) -> str:
-    raise UsageError(f"{purpose}: this command cannot prompt for a secret")
+    raise UsageError(f"{purpose}: this command cannot prompt for a secret", "give the secret as env:NAME or file:PATH")
 
 
 def _only_reads(request: Message) -> bool:

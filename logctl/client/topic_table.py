@@ -197,7 +197,10 @@ class TableReader:
             raise Cancelled(f"reading topic {self.topic} was stopped")
         _check_topic_id(cluster, self.topic, self.topic_id)
         if self._clock() - self._last_read_s > max(_MIN_ABSENCE_S, self._tombstone_retention_s):
-            raise TableOutdated(f"topic {self.topic} was not read for longer than its delete.retention.ms")
+            raise TableOutdated(
+                f"topic {self.topic} was not read for longer than its delete.retention.ms, "
+                "so deletions may have been missed"
+            )
         self._last_read_s = self._clock()
 
 
@@ -228,7 +231,10 @@ class TableWriter:
         self._transactions.flush()
         offsets = self._producer.tally.offsets
         if 0 not in offsets:
-            raise OperationFailed(f"the broker acknowledged records of topic {self._topic} without their offsets")
+            raise OperationFailed(
+                f"the broker acknowledged records of topic {self._topic} without their offsets, "
+                "so the write was not committed"
+            )
         position = offsets[0][1] + 1
         self._transactions.commit()
         return position

@@ -71,7 +71,7 @@ def check_transactional_id(transactional_id: str) -> None:
     except UnicodeEncodeError:
         raise UsageError("the transactional id is not valid UTF-8") from None
     if not 0 < size_bytes <= _MAX_ID_BYTES:
-        raise UsageError(f"a transactional id has 1 to {_MAX_ID_BYTES:,} bytes, not {size_bytes:,}")
+        raise UsageError(f"the transactional id has {size_bytes:,} bytes, but must have 1 to {_MAX_ID_BYTES:,} bytes")
 
 
 class TransactionalProducer:

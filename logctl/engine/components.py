@@ -131,7 +131,8 @@ class NodeComponents:
         if (raft.is_voter or settings.is_controller) and not settings.controller_listeners:
             voters = ", ".join(map(str, raft.voters)) or "unknown"
             raise UsageError(
-                f"the voters of this cluster are {voters}, but node {settings.node_id} has no listener for other nodes",
+                f"node {settings.node_id} belongs to the controller quorum (voters: {voters}), "
+                "but has no listener for other nodes",
                 "set process.roles=broker,controller, and name a listener in controller.listener.names",
             )
         check_cluster_member(settings)

@@ -127,7 +127,7 @@ def _code_unit(digits: str, where: str) -> str:
 
 
 def _no_code_unit(where: str) -> str:
-    raise UsageError(f"{where}: \\u is not followed by four hexadecimal digits")
+    raise UsageError(f"{where}: \\u is not followed by four hexadecimal digits", "write a literal backslash as \\\\")
 
 
 def escaped(value: str) -> str:

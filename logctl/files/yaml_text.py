@@ -65,7 +65,10 @@ def _check_extent(events: Iterable[Any], source: str) -> None:
                 f"{source}: the document is nested too deeply", f"use at most {_DEPTH_MAX} levels of nesting"
             )
         if aliased > _ALIASED_NODES_MAX:
-            raise UsageError(f"{source}: an alias (*name) expands this file to over {_ALIASED_NODES_MAX:,} values")
+            raise UsageError(
+                f"{source}: an alias (*name) expands this file to over {_ALIASED_NODES_MAX:,} values",
+                "use fewer aliases, or avoid aliases of values that contain other aliases",
+            )
 
 
 def _merge_keys(node: Any, source: str) -> None:

@@ -83,7 +83,10 @@ def _follow(command: list[str], request: MavenRequest, progress: Progress | None
             expired = late.finished.is_set()
             late.cancel()
     if expired:
-        raise DeadlineExceeded(f"Maven did not fetch {request.title} in {MAVEN_TIMEOUT_S:.0f} s.")
+        raise DeadlineExceeded(
+            f"Maven did not fetch {request.title} in {MAVEN_TIMEOUT_S:.0f} s.",
+            "Check the network and Maven's proxy settings, then repeat the command.",
+        )
     if code != 0:
         raise _not_fetched(request, output, command)
 

@@ -190,7 +190,8 @@ def signal_service(service: LocalService, signal_number: int) -> None:
     assert service.pid is not None
     if service.pid <= 0:
         raise Declined(
-            f"cannot stop service {service.name}: its process is not visible here, for example in another container"
+            f"cannot stop service {service.name}: its process is not visible here, for example in another container",
+            "stop the service from the container or machine in which it runs",
         )
     try:
         with suppress(ProcessLookupError), _process_handle(service.pid) as handle:

@@ -135,10 +135,16 @@ class CertificateAuthority:
         """Raises UsageError unless ca.pem, as a truststore, admits the certificates that this CA signs now."""
         path, own = self.folder / CERTIFICATE, self._certificate
         if not any(isinstance(field.value, x509.BasicConstraints) and field.value.ca for field in own.extensions):
-            raise UsageError(f"the first certificate in {path} is not that of a CA")
+            raise UsageError(
+                f"the first certificate in {path} is not that of a CA",
+                "put the certificate authority's own certificate first in the file",
+            )
         if not own.not_valid_before_utc <= datetime.now(UTC) <= own.not_valid_after_utc:
             period = f"{own.not_valid_before_utc:%F} to {own.not_valid_after_utc:%F}"
-            raise UsageError(f"the CA in {path} is valid only from {period}")
+            raise UsageError(
+                f"the CA in {path} is valid only from {period}, not now",
+                "renew the CA's certificate, or check this machine's clock",
+            )
         if not {link.issuer for link in self._chain} <= {link.subject for link in self._chain}:
             raise UsageError(
                 f"the certificate chain in {path} is incomplete", "append the certificates up to the root CA"

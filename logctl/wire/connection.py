@@ -215,7 +215,10 @@ class ClientConversation:
             raise not_kafka(self._peer, LENGTH.pack(len(frame)))
         (number,) = LENGTH.unpack_from(frame, 0)
         if not self.pending or self.pending[0].correlation_id != number:
-            raise OperationFailed(f"{self._peer} sent a response with the unexpected correlation id {number}")
+            raise OperationFailed(
+                f"{self._peer} sent a response with the unexpected correlation id {number}",
+                "the response matches no request; check the port number, and any proxy in front of the broker",
+            )
         _, version, request, context = self.pending[0]
         try:
             response = self._decoded(frame, request.api_key, version)

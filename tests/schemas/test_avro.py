@@ -97,7 +97,7 @@ def test_a_change_inside_a_reference_is_found():
 
 
 def test_two_references_may_not_define_one_name_differently():
-    with pytest.raises(InvalidSchema, match="the reference b and another define Hash differently"):
+    with pytest.raises(InvalidSchema, match="reference b and another reference define the type Hash differently"):
         avro("Hash", ("a", avro(fixed(1))), ("b", avro(fixed(2))))
 
 

@@ -273,7 +273,9 @@ def _client_ports(port: int | None, count: int, free_port: FreePort) -> list[int
         return [free_port(0) for _ in range(count)]
     first = DEFAULT_PORT if port is None else port
     if first + count - 1 > 65535:
-        raise UsageError(f"{count} nodes starting at port {first} would exceed the highest port, 65535")
+        raise UsageError(
+            f"{count} nodes starting at port {first} would exceed the highest port, 65535", "choose a lower --port"
+        )
     return [first + index for index in range(count)]
 
 

@@ -34,7 +34,10 @@ def scram_options(users: Mapping[str, Secret]) -> list[str]:
     options = []
     for name, password in users.items():
         if not name.isprintable() or set(name) & set(',"'):
-            raise UsageError(f"Apache Kafka cannot format a directory with the user name {name!r}")
+            raise UsageError(
+                f"Apache Kafka cannot create the SCRAM user {name!r} when it formats a log directory",
+                "use a name without commas, double quotes and unprintable characters",
+            )
         for bits in (256, 512):
             salt = os.urandom(24)
             salted = hashlib.pbkdf2_hmac(f"sha{bits}", password.reveal().encode(), salt, _SCRAM_ITERATIONS)
@@ -65,5 +68,5 @@ def run_tool(
             env=java_environment(),
         )  # fmt: skip
     except subprocess.TimeoutExpired as late:
-        raise DeadlineExceeded(f"{main_class} did not end within {timeout_s:.0f} s.") from late
+        raise DeadlineExceeded(f"Apache Kafka's tool {main_class} did not end within {timeout_s:.0f} s.") from late
     return ToolResult(done.returncode, done.stdout, done.stderr)

@@ -431,7 +431,8 @@ class Settings:
     def _check_listeners(self) -> None:
         if self.is_broker and not self.listeners:
             raise UsageError(
-                f"{self.place('listeners')}: a broker needs a listener for clients, but has only controller listeners"
+                f"{self.place('listeners')}: a broker needs a listener for clients, but has only controller listeners",
+                "add a client listener to listeners, for example PLAINTEXT://127.0.0.1:9092",
             )
         for one in (*self.listeners, *self.controller_listeners):
             listener_settings.check(self, one, self.place("listeners"))
@@ -509,7 +510,7 @@ def _hint(name: str) -> str:
 def _pair(text: str, place: str) -> tuple[str, str]:
     name, colon, protocol = text.partition(":")
     if not colon:
-        raise UsageError(f"{place}: {text!r} is not NAME:PROTOCOL")
+        raise UsageError(f"{place}: {text!r} is not NAME:PROTOCOL", "map a listener to its protocol, like INTERNAL:SSL")
     return name.strip().upper(), protocol.strip().upper()
 
 

@@ -25,7 +25,10 @@ def check_certificates(own: ListenerSettings, before: SecuredListener, after: Se
     for certificate in set(new) - set(old):
         if not certificate.not_valid_before_utc <= datetime.now(UTC) <= certificate.not_valid_after_utc:
             period = f"{certificate.not_valid_before_utc:%F %R} to {certificate.not_valid_after_utc:%F %R} UTC"
-            raise UsageError(f"listener {own.name}: the new certificate is valid only from {period}, not now")
+            raise UsageError(
+                f"listener {own.name}: the new certificate is valid only from {period}, not now",
+                "Use a certificate that is valid now, or check the node's clock",
+            )
     lost = {name for one in old for name in host_names(one)} - {name for one in new for name in host_names(one)}
     if lost and not own.value("ssl.allow.san.changes"):
         raise UsageError(

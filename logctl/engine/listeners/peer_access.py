@@ -160,7 +160,10 @@ def _login(own: ListenerSettings, *, of_controller: bool) -> SaslLogin:
     options = own.login_module(mechanism)
     if not options.get("username") or not options.get("password"):
         name = f"listener.name.{own.name.lower()}.{mechanism.lower()}.sasl.jaas.config"
-        raise UsageError(f"{name} has no username and password for this node's login to other nodes")
+        raise UsageError(
+            f"{name} has no username and password for this node's login to other nodes",
+            "add the options username and password to that setting",
+        )
     return Login(mechanism, options["username"], Secret(options["password"]))
 
 

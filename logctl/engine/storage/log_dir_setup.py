@@ -123,7 +123,7 @@ class LogDirSetup:
         ]
         if not at:
             raise UsageError(
-                "a voter needs a controller listener that other nodes can reach",
+                "this node would be a quorum voter, but has no controller listener that other nodes can reach",
                 "set controller.listener.names=CONTROLLER, and add CONTROLLER://HOST:PORT to listeners",
             )
         if controllers == STANDALONE:

@@ -64,7 +64,10 @@ def _referenced_types(references: Sequence[tuple[str, AvroSchema]]) -> dict[str,
         for name, defined in schema.defined.items():
             first = types.setdefault(name, defined)
             if first is not defined and as_json(first, {name}, True) != as_json(defined, {name}, True):
-                raise InvalidSchema(f"the reference {shortened(reference)} and another define {name} differently")
+                raise InvalidSchema(
+                    f"the schema reference {shortened(reference)} and another reference define the type {name} "
+                    "differently; refer to schemas that agree on this type"
+                )
     return types
 
 

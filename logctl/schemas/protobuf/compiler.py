@@ -62,7 +62,10 @@ def _imported_sources(imports: dict[str, int], references: Mapping[str, Any]) ->
         elif name in BUILT_IN_FILES:
             sources[name], inner = _built_in(name)
         else:
-            raise InvalidSchema(f'line {line}: the import "{shortened(name)}" is not among the references')
+            raise InvalidSchema(
+                f'line {line}: the import "{shortened(name)}" is not among the references; '
+                "add a schema reference with that name"
+            )
         pending += [(other, line) for other in inner]
     return sources
 
@@ -97,7 +100,10 @@ def _write(folder: str, name: str, source: str) -> None:
         with path.open("xb") as file:
             file.write(source.encode())
     except (FileExistsError, NotADirectoryError):
-        raise InvalidSchema(f'the import "{shortened(name)}" collides with the path of another import') from None
+        raise InvalidSchema(
+            f'the Protobuf import "{shortened(name)}" collides with the path of another import: '
+            "both name the same file, or one uses the other as a folder; rename one import and its schema reference"
+        ) from None
 
 
 def _descriptor_in(code: bytes) -> FileDescriptorProto:

@@ -119,7 +119,10 @@ class ProtoPrinter:
         declaring = [field for field in fields if field.type == _Field.TYPE_GROUP or self._map_entry(field)]
         for field in declaring:
             if field.type_name not in positions:
-                raise InvalidSchema(f"the field {field.name} has the type of another map or group: {field.type_name}")
+                raise InvalidSchema(
+                    f"the field {field.name} has the type of another map or group: {field.type_name}; "
+                    "in a Protobuf file descriptor, each map or group field needs its own nested type"
+                )
         return [positions.pop(field.type_name) for field in declaring]
 
     def _map_entry(self, field: _Field) -> DescriptorProto | None:

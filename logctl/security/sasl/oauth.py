@@ -112,7 +112,10 @@ def _from_file(path: str) -> str:
     """Only a JWT: the content of any other file would be sent to the broker."""
     token = read_text(path, ENDPOINT, max_bytes=SETTINGS_MAX_BYTES).strip()
     if not _unverified_claims(token):
-        raise UsageError(f"{ENDPOINT}: {path} holds no JWT")
+        raise UsageError(
+            f"{ENDPOINT}: {path} holds no JWT",
+            "the file must contain an OAuth access token (a JSON Web Token) and nothing else",
+        )
     return token
 
 

@@ -131,4 +131,4 @@ def _number(text: str) -> int:
 
 
 def _not_scram(why: str) -> AccessDenied:
-    return AccessDenied(f"the server does not follow SCRAM: {why}")
+    return AccessDenied(f"the login failed because the server does not follow SCRAM: {why}")

@@ -97,7 +97,10 @@ def plugin_source(text: str, name: str | None = None, repository: str | None = N
             f"give an archive, one of {', '.join(SHORT_NAMES)}, or GROUP:ARTIFACT:VERSION[:PACKAGING[:CLASSIFIER]]",
         )
     elif repository is not None:
-        raise UsageError(f"--repository cannot be combined with the file {text}")
+        raise UsageError(
+            f"--repository cannot be combined with the file {text}",
+            "leave out --repository: it applies only to plugins that Maven fetches",
+        )
     else:
         with open(text, "rb") as file:
             digest = hashlib.file_digest(file, "sha256").hexdigest()

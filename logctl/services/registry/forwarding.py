@@ -74,7 +74,10 @@ class Forwarder:
         except RegistryError as error:
             return OperationFailed(error.message)
         except (aiohttp.ClientError, TimeoutError, ValueError, LookupError, TypeError) as error:
-            return OperationFailed(f"the writer {writer} gives no status: {str(error) or 'no response came'}")
+            return OperationFailed(
+                f"the writing registry instance {writer} gives no status: "
+                f"{str(error) or 'no response came'}"
+            )
 
     async def _writers_problem(self, request: web.Request, writer: str) -> LogctlError | None:
         url, headers = writer + request.path, self._headers(request)

@@ -17,7 +17,10 @@ def read_passwords(logins: list[str], ask: Callable[[str], str]) -> dict[str, Se
     for login in logins:
         user, equals, source = login.partition("=")
         if not (user and equals) or ":" in user:
-            raise UsageError("--login must have the form USER=SOURCE, without a colon in the user's name")
+            raise UsageError(
+                "--login must have the form USER=SOURCE, without a colon in the user's name",
+                f"SOURCE gives the password, as {WAYS}",
+            )
         if user in passwords:
             raise UsageError(f"--login names the user {user} twice")
         passwords[user] = _secret(source, f"--login {user}", ask)
@@ -45,7 +48,10 @@ def tls_contexts(https: HttpsOptions, ask: Callable[[str], str]) -> tuple[SSLCon
     if https == HttpsOptions(None, None, None, None, False):
         return None, None
     if https.cert is None:
-        raise UsageError("the other --https options need --https-cert")
+        raise UsageError(
+            "--https-key, --https-password, --https-ca and --https-client-auth need --https-cert",
+            "give the registry's certificate with --https-cert FILE",
+        )
     if https.client_auth and https.ca is None:
         raise UsageError("--https-client-auth needs --https-ca")
     password = None if https.password is None else _secret(https.password, "--https-password", ask)

@@ -27,8 +27,8 @@ def check_content(state: RegistryState, topic: str, start_offset: int, skipped: 
         return None
     if not state.highest_id:
         raise UnsuitableTopic(
-            f"topic {topic} starts at offset {start_offset} and has no schema id: it was trimmed, and the ids of its "
-            "schemas would be given again",
+            f"topic {topic} has lost its records before offset {start_offset}, and with them every schema id: "
+            "the ids of its schemas would be given again, to different schemas",
             "run `logctl schema export DIR` against an instance that still runs; then delete the topic, start the "
             "registry, and run `logctl schema import DIR`",
         )

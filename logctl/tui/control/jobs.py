@@ -207,7 +207,7 @@ class Job:
         except LogctlError as error:
             self._fail(error)
         except Exception as bug:
-            self._end(JobState.FAILED, OperationFailed(f"{type(bug).__name__}: {bug}"))
+            self._end(JobState.FAILED, OperationFailed(f"unexpected internal error: {type(bug).__name__}: {bug}"))
 
     def _fail(self, error: LogctlError) -> None:
         """A request that a cancellation cuts short ends like a request to a broker that does not answer."""

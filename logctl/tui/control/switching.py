@@ -52,7 +52,8 @@ def _reach(app: DashboardApp, context: str) -> None:
     except LogctlError as error:
         app.call_later(_refused, app, context, error)
     except Exception as bug:
-        app.call_later(_refused, app, context, OperationFailed(f"{type(bug).__name__}: {bug}"))
+        unexpected = OperationFailed(f"unexpected internal error: {type(bug).__name__}: {bug}")
+        app.call_later(_refused, app, context, unexpected)
     else:
         app.call_later(_answered, app, context, cluster, warnings)
 

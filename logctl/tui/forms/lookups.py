@@ -80,7 +80,7 @@ class LookupWorker:
                 except LogctlError as error:
                     result = error
                 except Exception as bug:
-                    result = OperationFailed(f"{type(bug).__name__}: {bug}")
+                    result = OperationFailed(f"unexpected internal error: {type(bug).__name__}: {bug}")
                 if session is None or not session.deadline.cancelled:
                     self._deliver(lookup.key, result)
                 if isinstance(result, DeadlineExceeded | Unreachable):

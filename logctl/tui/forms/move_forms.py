@@ -151,7 +151,7 @@ class NodeForm(HandMadeForm):
             FormField("data", "Data folder", help="The folder given to `logctl up --data`.", placeholder="default"),
         ]
         return [
-            FormField("node", "Node", help="The id of the node.", names="node"),
+            FormField("node", "Node", help="The node's numeric id (node.id), such as 1.", names="node"),
             FormField("action", "Action", FieldKind.CHOICE, _NODE_HELP[values["action"]], options=_NODE_ACTIONS),
             *(field._replace(is_hidden=field.name not in taken) for field in optional),
         ]

@@ -318,6 +318,8 @@ class TopicBrowsing:
             self.is_outdated = True
             self.changed()
             return
-        self.error = error if isinstance(error, LogctlError) else OperationFailed(f"{type(error).__name__}: {error}")
+        if not isinstance(error, LogctlError):
+            error = OperationFailed(f"unexpected internal error: {type(error).__name__}: {error}")
+        self.error = error
         self.is_running = self.is_following = False
         self.changed()

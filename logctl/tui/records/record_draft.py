@@ -49,7 +49,9 @@ class RecordDraft(NamedTuple):
         """Raises UsageError."""
         address = parse_address(self.topic)
         if address.partition is not None:
-            raise UsageError("the topic's name cannot contain ':'", "give the partition in its own field")
+            raise UsageError(
+                "a topic name cannot contain ':'", "type the partition number in the 'partition' field, beside 'topic'"
+            )
         return parse_address(f"{address.topic}:{self.partition.strip()}") if self.partition.strip() else address
 
 
@@ -161,7 +163,10 @@ def converted(field: DraftField, form: str, *, one_line: bool = False, original:
     data = as_bytes(field.text, field.form, "the field", original) or b""
     text = None if one_line and form == TEXT and form_of(data, one_line=True) != TEXT else as_text(data, form)
     if text is None:
-        raise UsageError(f"the field's bytes cannot be converted to {form} without changing them")
+        raise UsageError(
+            f"the field's bytes cannot be converted to {form} without changing them",
+            "keep editing the field as hex, or empty the field first",
+        )
     return DraftField(text, form)
 
 

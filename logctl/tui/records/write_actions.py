@@ -119,5 +119,7 @@ def write_copy(app: DashboardApp, browsing: TopicBrowsing, source: BrowsedRecord
 def _copy_target(text: str) -> RecordAddress:
     target = parse_address(text)
     if target.offset is not None:
-        raise UsageError("the target cannot include an offset", "write TOPIC or TOPIC:PARTITION")
+        raise UsageError(
+            "the target cannot include an offset: copied records are appended", "write TOPIC or TOPIC:PARTITION"
+        )
     return target

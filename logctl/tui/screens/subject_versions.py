@@ -39,7 +39,7 @@ def _show_diff(dashboard: Dashboard, items: Sequence[Item]) -> None:
     *marked, new = sorted(items, key=lambda item: item["version"])
     old = marked[0] if marked else _previous(dashboard.view.items(), new)
     if old is None or len(marked) > 1:
-        raise UsageError("mark two versions to compare")
+        raise UsageError("a comparison needs exactly two schema versions", "mark two versions to compare")
     dashboard.show(f"{new['subject']}: version {old['version']} to {new['version']}", _diff(old, new))
 
 
