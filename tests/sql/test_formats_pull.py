@@ -18,6 +18,7 @@ from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.statements import prepare
 from logctl.client.partitioner import partition_for
 from logctl.embedded import Node
+from logctl.errors import UsageError
 
 pytestmark = pytest.mark.integration
 
@@ -162,6 +163,14 @@ def test_a_declaration_is_repeated_after_its_schema_has_evolved(node, operator):
             assert "with another definition" in operator.sql(other, *flags, code=1).err
         operator.sql(create("later", ""), *flags)  # aliases and defaults are not applied
         assert operator.sql("SELECT * FROM later", *flags).out.split() == ["K,LONG,E", "a,,"]
+
+
+def test_the_topic_of_a_table_with_its_name_can_be_read(operator, counts):
+    with pytest.raises(UsageError, match="_offset") as refusal:
+        asked(operator, "SELECT _offset FROM counts")
+    assert 'topic("counts")' in refusal.value.hint
+    assert asked(operator, 'SELECT count(_offset) FROM topic("counts")') == ([(22,)], 22)
+    assert asked(operator, "SELECT count(*) FROM topic(counts) WHERE _offset < 1") == ([(PARTITIONS,)], PARTITIONS)
 
 
 def test_a_masked_key_cannot_be_looked_up(operator, counts):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import random
 from decimal import Decimal
@@ -82,18 +83,38 @@ def test_a_late_value_widens_the_type(database, first, late, column_type, expect
     assert ([value for (value,) in rows], unreadable) == (expected, {})
 
 
-def test_names_that_sql_cannot_tell_apart_get_a_number(database):
-    values = ['{"id": 1}', '{"ID": 2, "_key": "k", "": 3, "a\\"\'/~b": 4, "\\u0000": 5}']
+def test_names_that_no_column_can_have_get_a_number(database):
+    values = ['{"id": 1}', '{"_key": "k", "": 3, "a\\"\'/~b": 4, "\\u0000": 5}']
     fields, rows, _ = read(database, values, (), needs_all=True)
-    assert [column.name for column in fields.needed_columns()] == ["id", "ID_1", "_key_1", "_1", "a\"'/~b", "_2"]
-    assert rows == [(1, None, None, None, None, None), (None, 2, "k", 3, 4, 5)]
-    assert "field 'ID' is the column ID_1" in fields.remarks()[0]
+    assert [column.name for column in fields.needed_columns()] == ["id", "_key_1", "_1", "a\"'/~b", "_2"]
+    assert rows == [(1, None, None, None, None), (None, "k", 3, 4, 5)]
+    assert "field '_key' is the column _key_1" in fields.remarks()[0]
 
 
-def test_a_field_in_another_case_is_reported_although_the_question_does_not_name_it(database):
-    fields, rows, _ = read(database, ['{"v": 1}', '{"V": 2}'])
-    assert rows == [(1,), (None,)]
-    assert "field 'V' is the column V_1" in fields.remarks()[0]
+@pytest.mark.parametrize("names", [("ab",), ("AB",), ("aB", "ab")])
+@pytest.mark.parametrize("values", [(1, 2, 3), ("a", "b", "c"), ([1], [2], [3])])
+def test_spellings_of_a_field_are_one_column(database, names, values):
+    written = [json.dumps({name: value}) for name, value in zip(("Ab", "ab", "AB"), values, strict=True)]
+    fields, rows, _ = read(database, written, names)
+    assert rows == [(value,) for value in values]
+    [remark] = fields.remarks()
+    assert "'ab', 'Ab', 'AB' differ only by case and are one column; read" in remark
+
+
+def test_a_record_with_two_spellings_is_reported(database):
+    fields, rows, _ = read(database, ['{"V": 1}', '{"v": 2}', '{"v": null, "V": 3}', *["{}"] * 60, '{"V": 4, "v": 5}'])
+    assert (rows[:3], rows[-1]) == ([(1,), (2,), (3,)], (5,))
+    assert "(partition 0, offset 63)" in fields.remarks()[0]
+
+
+def test_only_ascii_letters_match_in_any_case(database):
+    assert read(database, ['{"é": 1, "É": 2}'], (), needs_all=True)[1] == [(1, 2)]
+
+
+def test_too_many_spellings_are_refused(database):
+    spellings = ["".join(letters) for letters in itertools.product("aA", repeat=5)]
+    with pytest.raises(UsageError, match="more than 16 spellings"):
+        read(database, ["{}", *(json.dumps({name: 1}) for name in spellings)], ("aaaaa",))
 
 
 def test_a_late_value_of_another_kind_in_a_text_field_is_kept(database):

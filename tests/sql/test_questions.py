@@ -10,7 +10,7 @@ from itertools import pairwise
 
 import duckdb
 import pytest
-from confluent_kafka import TopicPartition
+from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
@@ -103,6 +103,9 @@ def test_bytes_that_are_no_text_and_repeated_headers_are_kept(session, address):
             "_timestamp": datetime(2023, 11, 14, 22, 13, 20)}),
         ("SELECT [TIMESTAMPTZ '2026-01-01 01:00:00+01']", [datetime(2026, 1, 1)]),
         ("SELECT INTERVAL 1 MONTH", "1 month"),
+        ("SELECT {'a': [0.1::FLOAT], 'b': INTERVAL 1 DAY}", {"a": [0.1], "b": "1 day"}),
+        ("SELECT max(orders.id) FROM topic(orders)", 39),
+        ("SELECT c1 FROM (PIVOT (SELECT customer, id FROM topic('orders')) ON customer USING max(id))", 37),
     ],
 )  # fmt: skip
 def test_the_forms_of_select(session, text, expected):
@@ -169,6 +172,31 @@ def test_a_field_that_the_sample_lacks_is_found(session, late, text, expected):
 
 def test_a_star_has_a_late_field(session, late):
     assert rows(session, "FROM late WHERE id = 2")[0][:4] == (2, 5, {"city": "b", "zip": 7}, "x")
+
+
+@pytest.mark.parametrize("condition", ["_offset >= 2", "_offset + 0 >= 2"])
+def test_a_name_means_the_same_in_each_case_and_whatever_is_fetched(session, address, condition):
+    topic = f"pay{len(condition)}"
+    fill(address, topic, documents([{"amount": 10}, {"amount": 20}, {"Amount": 1}, {"AMOUNT": 2}]))
+    for name in ("amount", "AMOUNT"):
+        text = f"SELECT sum({name}), max(_value ->> 'Amount') FROM {topic} WHERE {condition}"
+        found, [notice] = answered(session, text)
+        assert found == [(3, "1")]
+        assert "are one column" in notice
+
+
+def test_an_open_transaction_is_reported_where_it_holds_back_records(session, address):
+    fill(address, "open", documents([{"v": 1}]))
+    producer = Producer({"bootstrap.servers": address, "transactional.id": "open"})
+    producer.init_transactions(30)
+    producer.begin_transaction()
+    producer.produce("open", b'{"v": 100}')
+    assert producer.flush(30) == 0
+    found, [notice] = answered(session, "SELECT v FROM open")
+    assert found == [(1,)]
+    assert "open transaction in partition 0 at offset 1" in notice
+    assert rows(session, "SELECT v FROM open WHERE _offset < 1") == [(1,)]
+    producer.commit_transaction(30)
 
 
 def test_a_changed_type_is_explained(session, address):
@@ -265,11 +293,23 @@ def test_parquet_has_exact_sums_and_is_read_only_if_named(session, tmp_path):
             rows(session, f"FROM {source}")
 
 
+def test_parquet_keeps_the_whole_of_an_interval(session, tmp_path):
+    answered(session, "SELECT INTERVAL '1 month 1 microsecond'", parquet_file=tmp_path / "i.parquet")
+    assert duckdb.connect().read_parquet(str(tmp_path / "i.parquet")).fetchall() == [("1 month 00:00:00.000001",)]
+
+
+def test_an_allowed_file_may_be_spelt_in_another_way(session, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "ok.csv").write_text("n\n1\n")
+    assert rows(session, "FROM './ok.csv'", allowed_files=("ok.csv", str(tmp_path / "ok.csv"))) == [(1,)]
+
+
 @pytest.mark.parametrize(
     ("text", "error", "message", "hint"),
     [
         ("FROM ordres", OperationFailed, "topic ordres does not exist", "did you mean orders"),
         ("SELECT idd FROM orders", UsageError, '"idd" not found', "has the columns id, customer"),
+        ("FROM orders WHERE _key = \u2018c1\u2019", UsageError, "not found", "typographic quotes"),
         ("SELECT 1 +", UsageError, "syntax error", ""),
         ("SELECT 1; SELECT 2", UsageError, "one statement", ""),
         ("INSTALL httpfs", UsageError, "expected a SELECT", ""),

@@ -7,9 +7,17 @@ from collections.abc import Iterator
 import duckdb
 
 from logctl.admin.records.masks import MASK
+from logctl.admin.sql.masking import MASKED_WHOLE_REASON
 from logctl.admin.sql.pull import chunks_with_keys, wanted_keys
 from logctl.admin.sql.question_reads import MaskedChunk, QuestionReads, RecordParts, TopicSpans
-from logctl.admin.sql.topic_source import SourcePlan, columns_hint, offset_count, unreadable_failure, unreadable_notice
+from logctl.admin.sql.topic_source import (
+    SourcePlan,
+    columns_hint,
+    offset_count,
+    rows_masked_whole,
+    unreadable_failure,
+    unreadable_notice,
+)
 from logctl.sql.arrow import ChunkTable, query_arrays
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.database import quote_name
@@ -52,9 +60,11 @@ class DeclaredSource:
         self._spans: TopicSpans = {}
         self._keys: set[bytes] | None = None
         self._unreadable = RecordCount()
+        self._hidden = RecordCount()
 
     def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
         self._spans = self._reads.spans(self._topic, ReadBounds())
+        self._reads.note_open_transactions(self._topic, ReadBounds())
         if not self._reads.has_masks:  # the condition is on the masked key
             self._keys = wanted_keys(database, self._relation, self._table)
 
@@ -75,10 +85,12 @@ class DeclaredSource:
         return False
 
     def notices(self) -> list[str]:
-        return unreadable_notice(self._topic, self._unreadable, "left out")
+        hidden = unreadable_notice(self._topic, self._hidden, "the columns of the value are NULL")
+        return unreadable_notice(self._topic, self._unreadable, "left out") + hidden
 
     def column_list(self) -> str:
-        return columns_hint(f"{self._relation.kind.lower()} {self._relation.name}", self._columns)
+        columns = columns_hint(f"{self._relation.kind.lower()} {self._relation.name}", self._columns)
+        return f"{columns}; for the topic's own fields, _offset and _value, write FROM topic({quote_name(self._topic)})"
 
     def _chunks(self) -> Iterator[MaskedChunk]:
         reads = self._reads
@@ -95,10 +107,13 @@ class DeclaredSource:
 
     def _scan(self) -> ArrayScan:
         unreadable = self._unreadable = RecordCount()
-        for chunk, key_ids in self._chunks():
+        hidden = self._hidden = RecordCount()
+        for chunk, key_ids, _ in self._chunks():
             unreadable.add(*self._decoder.decode(self._database, [chunk], _DECODED))
-            if unreadable.count and self._reads.options.strict:
-                raise unreadable_failure(self._topic, unreadable)
+            for row in rows_masked_whole(self._reads, chunk):
+                hidden.add(1, int(chunk.partitions[row]), int(chunk.offsets[row]), MASKED_WHOLE_REASON)
+            if (unreadable.count or hidden.count) and self._reads.options.strict:
+                raise unreadable_failure(self._topic, unreadable if unreadable.count else hidden)
             select = f"FROM {_DECODED}"
             if key_ids is not None:
                 self._database.register("key_ids", ChunkTable([chunk._replace(keys=key_ids)]))

@@ -10,6 +10,7 @@ import time
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
+from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Final
@@ -60,7 +61,7 @@ class _PushRun:
         self._plan = plan
         self._options = options
         self._pipeline = pipeline
-        self._masked = chunk_masker(session, options)
+        self._masked = chunk_masker(session, options, cache(lambda: registry_schemas(session)))
         self._left_out: Counter[str] = Counter()
         self._announced: Counter[str] = Counter()
         right = plan.join.right if plan.join else None
@@ -155,7 +156,7 @@ class _PushRun:
     def _step(self, polled: Sequence[tuple[str, RecordChunk]], idle: Sequence[TopicPartition] = ()) -> list[SqlRow]:
         if not polled and not idle:
             return []
-        chunks = {topic: [self._masked(chunk) if self._masked else chunk] for topic, chunk in polled}
+        chunks = {topic: [self._masked.mask(chunk)[0] if self._masked else chunk] for topic, chunk in polled}
         self._account(self._pipeline.step(chunks, list(self._reader.positions), idle))
         return self._pipeline.rows()
 

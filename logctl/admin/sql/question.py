@@ -49,8 +49,8 @@ _PYTHON_TYPES: Final = {
     "INTERVAL": "VARCHAR",
 }
 """Python's types have no months and no nanoseconds, and DuckDB needs another package for time zones."""
-_PARQUET_TYPES: Final = {"HUGEINT": "DECIMAL(38,0)", "UHUGEINT": "DECIMAL(38,0)"}
-"""DuckDB would write these as doubles."""
+_PARQUET_TYPES: Final = {"HUGEINT": "DECIMAL(38,0)", "UHUGEINT": "DECIMAL(38,0)", "INTERVAL": "VARCHAR"}
+"""DuckDB would write these integers as doubles. Parquet's intervals have no microseconds and no sign."""
 
 
 def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRelations = lambda name: None) -> SqlAnswer:
@@ -70,13 +70,12 @@ def ask(session: Session, text: str, options: SqlOptions, declared: DeclaredRela
             if partial_file is not None:
                 notices.append(_write_parquet(reads, database, partial_file))
                 return SqlAnswer(_columns(database, f"FROM {_RESULT}"), (), notices)
-            select = _result_select(database, _PYTHON_TYPES)
-            columns = _columns(database, select)
+            columns = _columns(database, _result_select(database, _PYTHON_TYPES))
         except duckdb.Error as error:
             is_unknown = names_unknown_column(error)
             hints = [source.column_list() for source in sources.values()] if is_unknown else _notices(sources)
             raise question_failure(error, list(dict.fromkeys(hints))) from None
-        return SqlAnswer(columns, _batches(database, select), notices, on_close=resources.pop_all().close)
+        return SqlAnswer(columns, _batches(database), notices, on_close=resources.pop_all().close)
 
 
 def columns_of(session: Session, topic: str, options: SqlOptions) -> tuple[SqlColumn, ...]:
@@ -111,14 +110,14 @@ def _sources(
     sources: dict[int, QuestionSource] = {}
     fields: dict[str, TopicFields] = {}
     for table in syntax.tables:
-        if syntax.is_string(table) and not table.is_latest:
-            if table.name not in reads.options.allowed_files:
+        if syntax.is_string(table) and not table.function:
+            if not {table.name, os.path.abspath(table.name)} & set(reads.options.allowed_files):
                 raise UsageError(
                     f"a query may read only files given with --allow-file, and {table.name!r} was not given",
                     "name the file with --allow-file; write the name of a topic in double quotes",
                 )
             continue
-        if not table.is_latest and (relation := declared(table.name)) is not None:
+        if not table.function and (relation := declared(table.name)) is not None:
             from logctl.admin.sql.declared_source import DeclaredSource
 
             sources[table.start] = DeclaredSource(reads, database.cursor(), table, relation, syntax)
@@ -185,20 +184,27 @@ def _columns(database: duckdb.DuckDBPyConnection, select: str) -> list[SqlColumn
     return [SqlColumn(name, str(column_type)) for name, column_type in zip(result.columns, result.types, strict=True)]
 
 
-def _result_select(database: duckdb.DuckDBPyConnection, replacements: dict[str, str]) -> str:
-    """With some types replaced, also inside of lists and structs."""
-    pattern = re.compile(rf""""[^"]*"|'[^']*'|\b(?:{"|".join(replacements)})\b(?! \w)""")
+def _result_select(database: duckdb.DuckDBPyConnection, *casts: dict[str, str]) -> str:
+    """With some types replaced, also inside of lists and structs. Each of `casts` replaces the result's own types."""
     values = []
     for name, column_type, _ in _columns(database, f"FROM {_RESULT}"):
-        replaced = pattern.sub(lambda found: replacements.get(found[0], found[0]), column_type)
-        value = quote_name(name) if replaced == column_type else f"CAST({quote_name(name)} AS {replaced})"
+        value = quote_name(name)
+        for replaced in dict.fromkeys(_with_types(column_type, replacements) for replacements in casts):
+            value = value if replaced == column_type else f"CAST({value} AS {replaced})"
         values.append(f"{value} AS {quote_name(name)}")
     return f"SELECT {', '.join(values)} FROM {_RESULT}"
 
 
-def _batches(database: duckdb.DuckDBPyConnection, select: str) -> Iterator[list[SqlRow]]:
+def _with_types(column_type: str, replacements: dict[str, str]) -> str:
+    pattern = rf""""[^"]*"|'[^']*'|\b(?:{"|".join(replacements)})\b(?! \w)"""
+    return re.sub(pattern, lambda found: replacements.get(found[0], found[0]), column_type)
+
+
+def _batches(database: duckdb.DuckDBPyConnection) -> Iterator[list[SqlRow]]:
+    """A FLOAT goes through its shortest text, since Python would widen 0.1 to 0.10000000149011612."""
+    casts = [_PYTHON_TYPES | {"FLOAT": float_type} for float_type in ("VARCHAR", "DOUBLE")]
     try:
-        database.execute(select)
+        database.execute(_result_select(database, *casts))
         while rows := database.fetchmany(_BATCH_ROWS):
             yield rows
     except duckdb.Error as error:

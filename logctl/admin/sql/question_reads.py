@@ -16,7 +16,7 @@ from logctl.admin.sql.masking import chunk_masker
 from logctl.client.chunk_reader import ChunkReader, OffsetsGone
 from logctl.client.deadline import Deadline
 from logctl.client.names import check_name, near_names, unknown_topics
-from logctl.client.positions import Position, PositionKind, Range, TopicPartition, ranges, resolve
+from logctl.client.positions import Position, PositionKind, Range, TopicPartition, list_offsets, ranges, resolve
 from logctl.client.routing import refusal
 from logctl.errors import Cancelled, OperationFailed
 from logctl.sql.questions.pushdown import ReadBounds
@@ -25,7 +25,7 @@ from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
-    from logctl.sql.schemas import SqlSchemas
+    from logctl.sql.schemas import MaskedSchemas, SqlSchemas
 
 TopicSpans = Mapping[TopicPartition, Range]
 
@@ -34,6 +34,7 @@ _FIRST_FETCH_BYTES: Final = 64 << 10
 _FETCH_BYTES: Final = 16 << 20
 """DuckDB plans a query for each chunk, which takes as long as converting a MiB."""
 _POLL_S: Final = 0.2
+_LATEST: Final = -1
 _KEPT_BLOCK_BYTES: Final = 31 << 20
 
 
@@ -47,10 +48,12 @@ class RecordParts(NamedTuple):
 
 
 class MaskedChunk(NamedTuple):
-    """`key_ids`: with masks, a stand-in for each key that is equal where the keys are, and tells nothing else."""
+    """`key_ids`: with masks, a stand-in for each key that is equal where the keys are, and tells nothing else.
+    `schemas`: of the values that masks have turned into JSON."""
 
     chunk: RecordChunk
     key_ids: BinaryColumn | None
+    schemas: MaskedSchemas | None = None
 
 
 class QuestionReads:
@@ -63,9 +66,10 @@ class QuestionReads:
         self.offsets_read = 0
         self.offsets_total = 0
         self._session = session
-        self._masked = chunk_masker(session, options)
+        self._masked = chunk_masker(session, options, lambda: self.schemas)
         self._secret = os.urandom(16)
         self._held: dict[str, dict[TopicPartition, Range]] = {}
+        self._high_watermarks: dict[TopicPartition, int] = {}
         self._reported = (0, 0)
         # glibc keeps freed blocks up to the largest size that it has seen freed. Without this block, each chunk's
         # buffers go back to the kernel, and their page faults cost a tenth of a question.
@@ -113,8 +117,25 @@ class QuestionReads:
             raise OperationFailed(f"topic {name} does not exist", "run `logctl topic list` to see the topics")
         if entry.error_code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
             raise refusal(f"topic {name}", entry.error_code)
-        self._held[name] = ranges(cluster, [(name, number) for number in range(len(entry.partitions))], True, deadline)
+        places = [(name, number) for number in range(len(entry.partitions))]
+        # Asked for first, so that only an open transaction leaves a last stable offset below its high watermark.
+        self._high_watermarks |= list_offsets(cluster, dict.fromkeys(places, _LATEST), False, deadline)
+        self._held[name] = ranges(cluster, places, True, deadline)
         return name
+
+    def note_open_transactions(self, topic: str, bounds: ReadBounds) -> None:
+        """Add a notice if an open transaction holds back records within the bounds."""
+        stopped = [
+            (place[1], end)
+            for place, (_, end) in self._held[topic].items()
+            if bounds.has_partition(place[1])
+            and max(end, bounds.offsets.lowest) < min(self._high_watermarks[place], bounds.offsets.highest + 1)
+        ]
+        if stopped:
+            others = f" and in {len(stopped) - 1:,} more of the partitions" if len(stopped) > 1 else ""
+            where = f"in partition {stopped[0][0]} at offset {stopped[0][1]}{others}"
+            advice = "the answer is without the later records, committed or not; ask again when it has ended"
+            self.notices[f"topic {topic}: reading stopped at an open transaction {where}; {advice}"] = None
 
     def partition_count(self, topic: str) -> int:
         return len(self._held[topic])
@@ -165,7 +186,8 @@ class QuestionReads:
                     if self._masked is None:
                         yield MaskedChunk(chunk, None)
                     else:
-                        yield MaskedChunk(self._masked(chunk), self._key_ids(chunk.keys) if with_key_ids else None)
+                        masked, schemas = self._masked.mask(chunk)
+                        yield MaskedChunk(masked, self._key_ids(chunk.keys) if with_key_ids else None, schemas)
 
     def _key_ids(self, keys: BinaryColumn) -> BinaryColumn:
         return BinaryColumn.from_list(

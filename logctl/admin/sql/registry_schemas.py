@@ -3,19 +3,26 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_of
 from logctl.admin.records.schemas import RecordSchemas, RegisteredCodec, UnknownSubject, UnusableSchema
-from logctl.admin.sql.schema_columns import DECLARED_TYPES, QUESTION_TYPES, SchemaTypes, as_columns, with_types
+from logctl.admin.sql.schema_columns import (
+    DECLARED_TYPES,
+    QUESTION_TYPES,
+    SchemaTypes,
+    as_columns,
+    with_text_at,
+    with_types,
+)
 from logctl.errors import OperationFailed
 from logctl.sql.continuous.plan import DataFormat, SqlColumn
 from logctl.sql.formats.column_types import ColumnType, row_type
 from logctl.sql.formats.rules import ANONYMOUS_KEY, ANONYMOUS_VALUE, is_unwrapped
-from logctl.sql.schemas import DecodedColumn, SqlSchemas
+from logctl.sql.schemas import DecodedColumn, FieldPath, SqlSchemas
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
@@ -85,9 +92,9 @@ class _RegistrySchemas:
                 self._schemas.use_registry(service_of(session.cluster, REGISTRY, session.deadline), session.timeout_s)
         return self._schemas
 
-    def columns_of_id(self, schema_id: int) -> tuple[SqlColumn, ...]:
+    def columns_of_id(self, schema_id: int, as_text: Collection[FieldPath] = ()) -> tuple[SqlColumn, ...]:
         """A schema that is not a record has no fields."""
-        root = self._reader(schema_id).root_type()
+        root = with_text_at(self._reader(schema_id).root_type(), as_text)
         return as_columns(root, "", QUESTION_TYPES) if root.kind == "STRUCT" else ()
 
     def columns_of_subject(self, subject: str) -> tuple[DataFormat, tuple[SqlColumn, ...]] | None:

@@ -5,12 +5,13 @@ A field that SQL has no type for is JSON: a union of several types, a recursive 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 from logctl.schemas.avro.types import AvroType
 from logctl.sql.continuous.plan import SqlColumn
 from logctl.sql.formats.column_types import ColumnType
+from logctl.sql.schemas import FieldPath
 
 DECLARED_TYPES: Final = {
     "JSON": ColumnType("VARCHAR"),
@@ -56,6 +57,18 @@ def as_columns(root: ColumnType, anonymous_name: str, replaced: Mapping[str, Col
 def with_types(column_type: ColumnType, replaced: Mapping[str, ColumnType]) -> ColumnType:
     members = tuple(with_types(member, replaced) for member in column_type.members)
     return replaced.get(column_type.kind) or column_type._replace(members=members)
+
+
+def with_text_at(column_type: ColumnType, paths: Collection[FieldPath]) -> ColumnType:
+    """With VARCHAR at the end of each path. All items of an array or a map have one type."""
+    if not paths or column_type.kind == "JSON":
+        return column_type
+    if () in paths or not column_type.members:
+        return ColumnType("VARCHAR")
+    if column_type.kind != "STRUCT":
+        return column_type._replace(members=(with_text_at(column_type.members[0], {path[1:] for path in paths}),))
+    members = (with_text_at(one, {path[1:] for path in paths if path[0] == name}) for name, one in column_type.fields())
+    return column_type._replace(members=tuple(members))
 
 
 def avro_logical_type(avro: AvroType) -> str:

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple, Protocol
 
 import duckdb
 
+from logctl.admin.sql.masking import MASKED_WHOLE, MASKED_WHOLE_REASON
 from logctl.admin.sql.question_reads import MaskedChunk, QuestionReads, RecordParts, TopicSpans
 from logctl.client.positions import Range
 from logctl.errors import OperationFailed
@@ -75,6 +76,10 @@ def unreadable_failure(topic: str, unreadable: RecordCount) -> OperationFailed:
     )
 
 
+def rows_masked_whole(reads: QuestionReads, chunk: RecordChunk) -> list[int]:
+    return [row for row, value in enumerate(chunk.values.to_list() if reads.has_masks else ()) if value == MASKED_WHOLE]
+
+
 def offset_count(spans: TopicSpans) -> int:
     return sum(end - first for first, end in spans.values())
 
@@ -108,6 +113,7 @@ class TopicSource:
     def prepare(self, database: duckdb.DuckDBPyConnection) -> None:
         self._bounds = read_bounds(database, self._table)
         self._spans = self._reads.spans(self._topic, self._bounds)
+        self._reads.note_open_transactions(self._topic, self._bounds)
         if not self._is_sampled and self._rows.reads_fields:
             self.sample(self._spans or self._reads.spans(self._topic, ReadBounds()))
 
@@ -122,8 +128,8 @@ class TopicSource:
         oldest = {place: Range(first, min(end, first + _SAMPLED_RECORDS)) for place, (first, end) in chosen}
         newest = {place: Range(max(oldest[place].end, end - _SAMPLED_RECORDS), end) for place, (_, end) in chosen}
         for part in (oldest, newest):
-            for chunk, _ in self._reads.chunks(part, RecordParts(keys=False), is_sample=True):
-                self._rows.sample(chunk)
+            for chunk, _, schemas in self._reads.chunks(part, RecordParts(keys=False), is_sample=True):
+                self._rows.sample(chunk, schemas)
         if not spans and self._reads.has_registry:
             found = self._reads.schemas.columns_of_subject(f"{self._topic}-value")
             self._fields.observe_schema(found[1] if found else (), (0, 0))
@@ -138,8 +144,8 @@ class TopicSource:
             if spans in self._searched:
                 continue
             self._reads.offsets_read, self._reads.offsets_total = 0, offset_count(spans)
-            for chunk, _ in self._reads.chunks(spans, RecordParts(keys=False, json_only=True)):
-                self._rows.convert(chunk, checks_names=True)
+            for chunk, _, schemas in self._reads.chunks(spans, RecordParts(keys=False, json_only=True)):
+                self._rows.convert(chunk, None, schemas, checks_names=True)
                 if self._rows.layout != layout:
                     return True
             self._searched.append(spans)
@@ -172,12 +178,13 @@ class TopicSource:
         )
         unreadable, keyless = self._unreadable, self._keyless = RecordCount(), RecordCount()
         chunks = self._in_time(self._reads.chunks(self._spans, parts, with_key_ids=is_latest))
-        for chunk, key_ids in chunks:
-            converted = self._rows.convert(chunk, key_ids)
+        for chunk, key_ids, schemas in chunks:
+            converted = self._rows.convert(chunk, key_ids, schemas)
             if self._rows.layout != layout:
                 self._before_restart(chunks)
                 raise ColumnsChanged
-            for row, reason in converted.unreadable.items():
+            hidden = rows_masked_whole(self._reads, chunk) if converted.unreadable else []
+            for row, reason in (converted.unreadable | dict.fromkeys(hidden, MASKED_WHOLE_REASON)).items():
                 unreadable.add(1, int(chunk.partitions[row]), int(chunk.offsets[row]), reason)
             if unreadable.count and self._reads.options.strict:
                 raise unreadable_failure(self._topic, unreadable)
@@ -190,8 +197,8 @@ class TopicSource:
         first, so that the number of passes does not grow with the number of changes."""
         self._restarts += 1
         if self._restarts > _QUICK_RESTARTS or 2 * self._reads.offsets_read > self._reads.offsets_total:
-            for chunk, _ in rest:
-                self._rows.convert(chunk)
+            for chunk, _, schemas in rest:
+                self._rows.convert(chunk, None, schemas)
 
     def _in_time(self, chunks: Iterable[MaskedChunk]) -> Iterator[MaskedChunk]:
         """Records outside the time bounds are dropped before they are parsed. `latest` has no bounds."""
@@ -202,4 +209,4 @@ class TopicSource:
             if is_inside.all():
                 yield masked
             elif is_inside.any():
-                yield MaskedChunk(chunk.selected(is_inside), None)
+                yield MaskedChunk(chunk.selected(is_inside), None, masked.schemas)

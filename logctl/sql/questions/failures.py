@@ -16,6 +16,7 @@ _UNKNOWN_COLUMN: Final = re.compile(
 )
 _UNKNOWN_FUNCTION: Final = re.compile(r"Function with name (\w+) does not exist")
 _MISTAKES: Final = (duckdb.ProgrammingError, duckdb.NotSupportedError)
+_TYPOGRAPHIC_QUOTE: Final = re.compile("[\u2018-\u201f]")
 _LONGEST_MESSAGE: Final = 600
 
 
@@ -43,6 +44,8 @@ def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlErr
             "CHANGES to a SELECT from a declared stream or table",
         )
     if isinstance(error, _MISTAKES):
+        if _TYPOGRAPHIC_QUOTE.search(_sentence(text)):
+            remarks = ["SQL does not take typographic quotes: write 'text' and \"name\"", *remarks]
         return UsageError(_sentence(text), "; ".join(remarks))
     return OperationFailed(f"the query failed: {_sentence(text)}", "; ".join(remarks))
 

@@ -19,21 +19,27 @@ _MOST_TEXT_BYTES: Final = 1 << 20
 _PART: Final = rb"""(?:"(?:[^"]|"")*"|'(?:[^']|'')*'|[\w$\x80-\xff]+)"""
 _NAME: Final = rb"%s(?:\s*\.\s*%s)*" % (_PART, _PART)
 _TABLE: Final = re.compile(_NAME)
-_LATEST: Final = re.compile(rb"%s\s*\(\s*%s\s*\)" % (_PART, _NAME))
+_TOPIC_FUNCTIONS: Final = ("topic", "latest")
+_CALL: Final = re.compile(rb"%s\s*\(\s*%s\s*\)" % (_PART, _NAME))
 _BARE_TABLE: Final = re.compile(rb"(?i:summarize|describe|desc|show|table|unpivot|pivot\w*)\s+(%s)" % _NAME)
 _PLAIN_JOINS: Final = ("INNER", "LEFT", "RIGHT", "FULL")
 
 
 class TableReference(NamedTuple):
     """A name in FROM. `alias`: empty if there is none. `start`: its position in the text, in bytes. `conditions`: terms
-    of a WHERE clause that each of its rows in the result satisfies. `is_alone`: no other table is in that FROM."""
+    of a WHERE clause that each of its rows in the result satisfies. `is_alone`: no other table is in that FROM.
+    `function`: `topic` or `latest` if the name is the argument of that function, and so is a topic's."""
 
     name: str
     alias: str
     start: int
-    is_latest: bool = False
+    function: str = ""
     conditions: tuple[SyntaxNode, ...] = ()
     is_alone: bool = False
+
+    @property
+    def is_latest(self) -> bool:
+        return self.function == "latest"
 
     @property
     def visible_name(self) -> str:
@@ -73,7 +79,7 @@ class QuestionSyntax:
         text = self._text
         for table in sorted(self.tables, key=lambda table: -table.start):
             if table.start in views:
-                written = (_LATEST if table.is_latest else _TABLE).match(text, table.start)
+                written = (_CALL if table.function else _TABLE).match(text, table.start)
                 if written is None:
                     raise UsageError(f"the table name {table.name} cannot be parsed", "remove comments inside the name")
                 view = quote_name(views[table.start])
@@ -156,12 +162,13 @@ class QuestionSyntax:
         common_tables = {common.alias.lower() for common in tree.find_all(exp.CTE)}
         for table in tree.find_all(exp.Table):
             first, name = next(iter(table.parts), table), ".".join(part.name for part in table.parts)
-            is_latest = isinstance(first, exp.Anonymous) and name.lower() == "latest" and len(first.expressions) == 1
-            if is_latest:
+            is_call = isinstance(first, exp.Anonymous) and len(first.expressions) == 1
+            function = name.lower() if is_call and name.lower() in _TOPIC_FUNCTIONS else ""
+            if function:
                 name = ".".join(part.name for part in getattr(first.expressions[0], "parts", first.expressions))
-            if is_latest or (isinstance(first, exp.Identifier) and name.lower() not in common_tables):
+            if function or (isinstance(first, exp.Identifier) and name.lower() not in common_tables):
                 start = len(text[: first.meta["start"]].encode())
-                self.tables.append(TableReference(name, table.alias, start, is_latest))
+                self.tables.append(TableReference(name, table.alias, start, function))
 
 
 def _single_statement(database: duckdb.DuckDBPyConnection, text: str) -> bytes:
@@ -194,14 +201,19 @@ def _table_of(node: SyntaxNode, common_tables: frozenset[str]) -> TableReference
         if len(path) == 1 and path[0].lower() in common_tables:
             return None
         return TableReference(".".join(path), node["alias"], node["query_location"])
-    if node.get("type") != "TABLE_FUNCTION" or node["function"].get("function_name", "").lower() != "latest":
+    if (function := _function_of(node)) not in _TOPIC_FUNCTIONS:
         return None
     match [argument["expression"] for argument in node["function"]["arguments"]]:
         case [{"column_names": path}]:
-            return TableReference(".".join(path), node["alias"], node["query_location"], is_latest=True)
+            return TableReference(".".join(path), node["alias"], node["query_location"], function)
         case [{"literal": {"kind": "STRING", "text": name}}]:
-            return TableReference(name, node["alias"], node["query_location"], is_latest=True)
-    raise UsageError("latest() takes the name of one topic", 'write latest(orders), or latest("order-events")')
+            return TableReference(name, node["alias"], node["query_location"], function)
+    hint = f'write {function}(orders), or {function}("order-events")'
+    raise UsageError(f"{function}() takes the name of one topic", hint)
+
+
+def _function_of(node: SyntaxNode) -> str:
+    return str(node["function"].get("function_name", "")).lower() if node.get("type") == "TABLE_FUNCTION" else ""
 
 
 def _filtered_tables(node: SyntaxNode) -> Iterator[SyntaxNode]:
@@ -209,7 +221,7 @@ def _filtered_tables(node: SyntaxNode) -> Iterator[SyntaxNode]:
     joins too, because a comparison rejects the nulls that they add."""
     if node["sample"] or node.get("column_name_alias"):
         return
-    if node["type"] == "BASE_TABLE":
+    if node["type"] == "BASE_TABLE" or _function_of(node) == "topic":
         yield node
     elif node["type"] == "JOIN" and node["ref_type"] in ("REGULAR", "CROSS") and node["join_type"] in _PLAIN_JOINS:
         yield from _filtered_tables(node["left"])

@@ -1,4 +1,8 @@
-"""The fields of a topic's values, from schemas and from JSON, and the columns that a question needs of them."""
+"""The fields of a topic's values, from schemas and from JSON, and the columns that a question needs of them.
+
+SQL ignores case in names, so spellings that differ only by case are one field. A name then means the same whichever
+records a question reads, and however the question spells the name.
+"""
 
 from __future__ import annotations
 
@@ -7,9 +11,12 @@ from typing import Any, Final, NamedTuple
 
 from logctl.errors import UsageError
 from logctl.sql.continuous.plan import SqlColumn
+from logctl.sql.database import quote_text
 from logctl.sql.questions.shapes import FieldShape, NumberText, is_plain_name
 
 MOST_FIELDS: Final = 1000
+MOST_SPELLINGS: Final = 16
+"""Of one field. Each spelling takes a parse of its own."""
 RECORD_COLUMNS: Final = {
     "_partition": "INTEGER",
     "_offset": "BIGINT",
@@ -25,11 +32,13 @@ _EXAMPLES: Final = {"BIGINT": NumberText("0"), "DOUBLE": NumberText("0.0"), "BOO
 
 
 class FieldColumn(NamedTuple):
-    """`field`: the name in the records. `is_from_schema`: the type is a schema's, and not inferred."""
+    """`field`: the first spelling seen in the records. `spellings`: all of them; the first with a value counts.
+    `is_from_schema`: the type is a schema's, and not inferred."""
 
     name: str
     type: str
     field: str
+    spellings: tuple[str, ...]
     is_from_schema: bool = False
 
 
@@ -42,44 +51,62 @@ class TopicFields:
         self.needs_all = needs_all
         self.has_too_many = False
         """There are more than MOST_FIELDS fields; further ones are noted only if the question names them."""
+        self.spellings: dict[str, str] = {}
+        """The field of each spelling."""
+        self.doubled: dict[str, tuple[int, int]] = {}
+        """For a field, the partition and offset of a record that has values under two spellings."""
+        self._alike: dict[bytes, list[str]] = {}
         self._names = frozenset(names)
         self.lower_names = frozenset(name.lower() for name in names)
         self._schema_types: dict[str, str | None] = {}
         self._has_plain_json = False
 
     def observe(self, document: dict[str, Any], place: tuple[int, int]) -> None:
-        for field, value in document.items():
-            if (shape := self.shapes.get(field) or self._new_shape(field)) is not None:
-                shape.observe(value, place)
+        with_value = set()
+        for spelling, value in document.items():
+            if (field := self._field_of(spelling)) is not None and value is not None:
+                self.shapes[field].observe(value, place)
+                if field in with_value:
+                    self.doubled.setdefault(field, place)
+                with_value.add(field)
 
     def observe_schema(self, columns: Iterable[SqlColumn], place: tuple[int, int]) -> None:
         """The type of a field on which schemas differ is inferred."""
         for column in columns:
-            if (shape := self.shapes.get(column.name) or self._new_shape(column.name)) is not None:
-                shape.observe(_EXAMPLES.get(column.type), place)
-                is_same = self._schema_types.get(column.name, column.type) == column.type
-                self._schema_types[column.name] = column.type if is_same else None
+            if (field := self._field_of(column.name)) is not None:
+                self.shapes[field].observe(_EXAMPLES.get(column.type), place)
+                is_same = self._schema_types.get(field, column.type) == column.type
+                self._schema_types[field] = column.type if is_same else None
 
     def observe_plain_json(self) -> None:
-        """JSON text may not fit the types of the schemas: it has none, was masked, or was not validated."""
+        """JSON text may not fit the types of the schemas: it has none, or was not validated."""
         self._has_plain_json = True
 
     @property
     def is_all_from_schemas(self) -> bool:
         return not self._has_plain_json and all(self._schema_types.get(field) for field in self.shapes)
 
-    def _new_shape(self, field: str) -> FieldShape | None:
-        if len(self.shapes) >= MOST_FIELDS and field.lower() not in self.lower_names:
-            self.has_too_many = True
-            return None
-        return self.shapes.setdefault(field, FieldShape())
+    def _field_of(self, spelling: str) -> str | None:
+        """Notes a new spelling or field. None for a field beyond MOST_FIELDS."""
+        if spelling in self.spellings:
+            return self.spellings[spelling]
+        folded = _folded(spelling)
+        if folded not in self._alike:
+            if len(self.shapes) >= MOST_FIELDS and spelling.lower() not in self.lower_names:
+                self.has_too_many = True
+                return None
+            self.shapes[spelling] = FieldShape()
+        alike = self._alike.setdefault(folded, [])
+        if len(alike) <= MOST_SPELLINGS:
+            alike.append(spelling)
+            self.spellings[spelling] = alike[0]
+        return alike[0]
 
     def all_columns(self) -> list[FieldColumn]:
-        """SQL ignores case in names. Of fields that differ only by case, the one that the question spells out, or else
-        the first one, keeps its name; the others get a number."""
+        """A field whose name is empty, or is that of a record's column, gets a number."""
         taken, names = set(RECORD_COLUMNS), {}
-        for field in sorted(self.shapes, key=lambda field: field not in self._names):
-            if is_plain_name(field) and field.lower() not in taken:
+        for field in self.shapes:
+            if is_plain_name(field) and field.lower() not in RECORD_COLUMNS:
                 names[field] = field
                 taken.add(field.lower())
         columns = []
@@ -90,7 +117,8 @@ class TopicFields:
                 name = "{}_{}".format(field.replace("\0", ""), number)
             taken.add(name.lower())
             schema_type = None if self._has_plain_json else self._schema_types.get(field)
-            columns.append(FieldColumn(name, schema_type or shape.sql_type, field, schema_type is not None))
+            spellings = tuple(sorted(self._alike[_folded(field)], reverse=True))
+            columns.append(FieldColumn(name, schema_type or shape.sql_type, field, spellings, schema_type is not None))
         return columns
 
     def needed_columns(self) -> list[FieldColumn]:
@@ -100,7 +128,14 @@ class TopicFields:
                 f"the values of topic {self.topic} have more than {MOST_FIELDS:,} different fields",
                 "name the columns instead of *, or select _value",
             )
-        return [column for column in self.all_columns() if self.needs_all or column.name.lower() in self.lower_names]
+        needed = [column for column in self.all_columns() if self.needs_all or column.name.lower() in self.lower_names]
+        for column in needed:
+            if len(column.spellings) > MOST_SPELLINGS:
+                raise UsageError(
+                    f"topic {self.topic} has more than {MOST_SPELLINGS} spellings of the field {column.field!r}",
+                    f"read a single spelling with _value ->> {quote_text(column.field)}",
+                )
+        return needed
 
     def record_columns(self) -> list[str]:
         """Those of RECORD_COLUMNS that the question needs. `*` has `_value` only if there are no fields."""
@@ -123,5 +158,22 @@ class TopicFields:
             if column.name != column.field and column.field.lower() in needed_names
         ]
         for column in needed:
+            remarks += self._spelling_remarks(column)
             remarks += [] if column.is_from_schema else self.shapes[column.field].remarks(column.name)
         return [f"topic {self.topic}: {remark}" for remark in remarks]
+
+    def _spelling_remarks(self, column: FieldColumn) -> list[str]:
+        if len(column.spellings) == 1:
+            return []
+        remark = f"the fields {', '.join(map(repr, column.spellings))} differ only by case and are one column"
+        if (place := self.doubled.get(column.field)) is not None:
+            remark += (
+                f"; some records have values in several of these fields (partition {place[0]}, offset {place[1]}), "
+                "and only the first field in this list counts"
+            )
+        return [f"{remark}; read a single field with _value ->> {quote_text(column.spellings[-1])}"]
+
+
+def _folded(name: str) -> bytes:
+    """DuckDB ignores the case of ASCII letters only."""
+    return name.encode().lower()

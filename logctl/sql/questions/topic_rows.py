@@ -23,7 +23,7 @@ from logctl.sql.database import quote_name, quote_text
 from logctl.sql.questions import field_sql
 from logctl.sql.questions.shapes import is_plain_name, parse_object, with_long_numbers_quoted
 from logctl.sql.questions.topic_fields import RECORD_COLUMNS, FieldColumn, TopicFields
-from logctl.sql.schemas import SqlSchemas
+from logctl.sql.schemas import MaskedSchemas, SqlSchemas
 from logctl.wire.record_chunk import BinaryColumn, RecordChunk
 from logctl.wire.records import read_header_section
 
@@ -115,21 +115,26 @@ class TopicRows:
         extra = {"document": empty, "header_pairs": empty, "shown_key": empty, "is_long": np.zeros(0, np.int8)}
         return self._run(self._select(_Checks.NONE), chunk, extra)[0]
 
-    def sample(self, chunk: RecordChunk) -> None:
-        documents, _ = self._documents(chunk)
+    def sample(self, chunk: RecordChunk, masked: MaskedSchemas | None = None) -> None:
+        documents, _ = self._documents(chunk, masked)
         places = zip(chunk.partitions.tolist(), chunk.offsets.tolist(), strict=True)
         for document, place in zip(documents.to_list(), places, strict=True):
             if document and (parsed := parse_object(document)) is not None:
                 self.fields.observe(parsed, place)
 
     def convert(
-        self, chunk: RecordChunk, key_ids: BinaryColumn | None = None, *, checks_names: bool = False
+        self,
+        chunk: RecordChunk,
+        key_ids: BinaryColumn | None = None,
+        masked: MaskedSchemas | None = None,
+        *,
+        checks_names: bool = False,
     ) -> ConvertedChunk:
         """`key_ids` tell keys apart where these are masked. `checks_names`: look for new fields in every record."""
         layout = self.layout
         documents, unreadable = chunk.values, dict[int, str]()
         if self.reads_fields or "_value" in layout.record_columns:
-            documents, unreadable = self._documents(chunk)
+            documents, unreadable = self._documents(chunk, masked)
             chunk = chunk._replace(values=_or_stored(documents, chunk.values, unreadable))
         extra: dict[str, Any] = {"document": documents, "is_long": np.zeros(chunk.rows, np.int8)}
         if "_key" in layout.record_columns:
@@ -203,12 +208,15 @@ class TopicRows:
 
     # -- schemas -------------------------------------------------------------------------------------------------------
 
-    def _documents(self, chunk: RecordChunk) -> tuple[BinaryColumn, dict[int, str]]:
+    def _documents(self, chunk: RecordChunk, masked: MaskedSchemas | None) -> tuple[BinaryColumn, dict[int, str]]:
         """The values, with JSON text in place of payloads that have a schema, and the reasons where that failed."""
         values = chunk.values
         first_bytes = _first_bytes(values)
-        if _BEGINS_OBJECT[first_bytes].any():
+        if _BEGINS_OBJECT[first_bytes].any() if masked is None else masked.has_plain_json:
             self.fields.observe_plain_json()
+        for schema_id, columns in masked.columns.items() if masked and chunk.rows else ():
+            self.fields.observe_schema(columns, (int(chunk.partitions[0]), int(chunk.offsets[0])))
+            self._schema_ids.add(schema_id)
         rows = np.flatnonzero((first_bytes == 0) & (np.diff(values.bounds) >= _SCHEMA_ID_END))
         if not len(rows):
             return values, {}
@@ -244,12 +252,18 @@ class TopicRows:
         layout, shapes = self.layout, self.fields.shapes
         as_text = {column.field for column in layout.fields if column.type == "VARCHAR"}
         as_text -= {field for field in as_text if shapes[field].form != "VARCHAR"}
-        unseen = [name for name in self.fields.unseen_names() if name not in shapes]
-        parsed, extractions = _field_texts([*(column.field for column in layout.fields), *unseen], as_text)
+        as_text = {name for column in layout.fields if column.field in as_text for name in column.spellings}
+        unseen = [name for name in self.fields.unseen_names() if name not in self.fields.spellings]
+        spellings = [name for column in layout.fields for name in column.spellings]
+        parsed, extractions = _field_texts([*spellings, *unseen], as_text)
         texts = {field: f"t{number}" for number, field in enumerate(extractions)}
         values, checks = [], [f"{texts[name]} IS NULL" for name in unseen]
         for column in layout.fields:
             text, shape = texts[column.field], shapes[column.field]
+            if len(column.spellings) > 1:
+                alike = ", ".join(texts[name] for name in column.spellings)
+                text = f"coalesce({alike})"
+                checks += [] if column.field in self.fields.doubled else [f"list_count([{alike}]) < 2"]
             if not column.is_from_schema and shape.form in ("VARCHAR", "DECIMAL", "STRUCT", "LIST"):
                 checks.append(field_sql.has_no_underflow(text, "json_text"))
             if column.field in as_text:
@@ -280,9 +294,9 @@ class TopicRows:
             cases.append((f"{is_object} AND {fits} AND {is_complete}", _FITS))
         else:
             fields = self.fields
-            has_known_names = field_sql.has_only_names("json_text", fields.shapes)
+            has_known_names = field_sql.has_only_names("json_text", fields.spellings)
             if level is _Checks.THOROUGH or fields.has_too_many:
-                has_known_names = field_sql.has_no_new_spelling("json_text", fields.lower_names, fields.shapes)
+                has_known_names = field_sql.has_no_new_spelling("json_text", fields.lower_names, fields.spellings)
             cases += [
                 (f"NOT {is_object} AND NOT regexp_matches(json_text, '^\\s*[{{]')", _UNREADABLE),
                 (f"NOT ({fits})", _SUSPECT),
