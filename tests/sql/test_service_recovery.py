@@ -22,6 +22,7 @@ from logctl.client.positions import ranges
 from logctl.client.transaction_errors import CommitUnknown, ProducerFenced
 from logctl.client.transactions import TransactionalProducer
 from logctl.errors import LogctlError
+from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.commits import QueryCommitter
 from logctl.services.sql.inputs import StepLimits
 from logctl.services.sql.problems import QueryProblem, problem_of
@@ -82,10 +83,10 @@ class QueryCase:
 
     @contextmanager
     def run(self, instance: str = "one", reported_read: int = 0) -> Iterator[QueryRun]:
-        limits, lifetime = StepLimits(idle_s=3600, interval_s=0), Deadline(float("inf"))
+        limits, lifetime, chains = StepLimits(idle_s=3600, interval_s=0), Deadline(float("inf")), QueryChains()
         with (
             self.topics.cluster() as cluster,
-            closing(QueryRun(cluster, self.query, None, self.folder / instance, limits, lifetime)) as run,
+            closing(QueryRun(cluster, self.query, None, self.folder / instance, limits, lifetime, chains)) as run,
         ):
             run.open(DEFAULT_MEMORY_BYTES, reported_read, lambda _, message: self.messages.append(message))
             yield run

@@ -9,6 +9,7 @@ import pytest
 from support.command_runner import run_command
 
 from logctl.admin.topics.service_topics import service_content
+from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.checkpoint import (
     CommittedOffset,
     NewerCheckpoint,
@@ -25,8 +26,9 @@ from logctl.services.sql.checkpoint import (
 from logctl.services.sql.inputs import next_step_bytes
 from logctl.services.sql.state_folder import ResultOutbox
 from logctl.services.sql.tables import due_status
+from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.continuous.replay import StateFingerprint
-from logctl.sql.definitions import DEFINITIONS_TOPIC
+from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition
 from logctl.sql.status import STATUS_TOPIC, QueryStatus, parse_status, status_record
 from logctl.wire.records import NewRecord
 
@@ -103,6 +105,19 @@ def test_an_outbox_gives_its_records_back_or_none_at_all(tmp_path: Path) -> None
 )
 def test_the_size_of_a_step_follows_its_results(step_mib: int, results: int, next_mib: float) -> None:
     assert next_step_bytes(step_mib << 20, results, 24 << 20) == next_mib * (1 << 20)
+
+
+def test_a_query_waits_neither_for_its_own_cycle_nor_for_flink() -> None:
+    streams = {name: SqlRelation(name, "STREAM", name, ()) for name in "abcd"}
+    queries = {
+        name: QueryDefinition(name, "", (streams[name[0]],), streams[name[1]], {}, {}, engine)
+        for name, engine in {"ab": "logctl", "bc": "logctl", "cb": "logctl", "cd": "logctl", "da": "flink"}.items()
+    }
+    chains = QueryChains()
+    chains.define(queries)
+    writers = {name: [writer.id for writer in chains.writers(name, streams)] for name in queries}
+    assert writers == {"ab": [], "bc": ["ab"], "cb": [], "cd": ["bc"], "da": ["cd"]}
+    assert chains.is_derived("a")
 
 
 def test_a_status_is_due_on_change_and_as_a_heartbeat() -> None:

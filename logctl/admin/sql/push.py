@@ -2,13 +2,16 @@
 
 Streams are read from their end, unless the options say otherwise. A table whose rows matter for the result (it is
 joined, filtered or grouped) is read from its beginning, and its earlier records give no output.
+
+The progress of the service's queries is not known here. Over a topic that they write, the watermark rises only when the
+topic has been read to its end, and only to the settled time.
 """
 
 from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
@@ -28,6 +31,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import METADATA_MAX_AGE_S
 from logctl.errors import OperationFailed
+from logctl.sql.continuous.event_time import NO_TIME, SettledTime
 from logctl.sql.continuous.pipeline import QueryPipeline, StepResult
 from logctl.sql.continuous.plan import QueryPlan
 from logctl.sql.database import open_database
@@ -42,20 +46,24 @@ _FETCH_BYTES: Final = 2 << 20
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
 
 
-def push_query(session: Session, plan: QueryPlan, options: SqlOptions, limit: int | None = None) -> SqlAnswer:
-    """The start offsets are fixed when this returns."""
+def push_query(
+    session: Session, plan: QueryPlan, options: SqlOptions, limit: int | None = None, derived: Collection[str] = ()
+) -> SqlAnswer:
+    """`derived`: the topics that continuous queries write. The start offsets are fixed when this returns."""
     with ExitStack() as resources:
         folder = resources.enter_context(TemporaryDirectory(prefix="logctl-sql-"))
         database = resources.enter_context(open_database(Path(folder), memory_bytes=options.memory_bytes))
         mask = MASK if masking_rules(session, options) else None
-        run = _PushRun(session, plan, options, QueryPipeline(database, plan, registry_schemas(session), mask))
+        run = _PushRun(session, plan, options, QueryPipeline(database, plan, registry_schemas(session), mask), derived)
         resources.callback(run.close)
         close = resources.pop_all().close
     return SqlAnswer(plan.sink.columns, run.batches(limit), run.notices, on_close=close, is_endless=True)
 
 
 class _PushRun:
-    def __init__(self, session: Session, plan: QueryPlan, options: SqlOptions, pipeline: QueryPipeline) -> None:
+    def __init__(
+        self, session: Session, plan: QueryPlan, options: SqlOptions, pipeline: QueryPipeline, derived: Collection[str]
+    ) -> None:
         self.notices = [] if options.from_beginning is not None else [_FROM_THE_END]
         self._session = session
         self._plan = plan
@@ -66,6 +74,8 @@ class _PushRun:
         self._announced: Counter[str] = Counter()
         right = plan.join.right if plan.join else None
         self._table = right.topic if right and right.kind == "TABLE" and right.topic != plan.source.topic else None
+        self._derived = {relation.topic for relation in plan.inputs if relation.topic in derived} - {self._table}
+        self._time, self._settled_ms = SettledTime(IDLE_AFTER_S), NO_TIME
         starts, self._history = self._start_offsets()
         self._reader = self._new_reader({partition: (start, None) for partition, start in starts.items()})
         self._moved = {partition: (start, time.monotonic()) for partition, start in starts.items()}
@@ -157,7 +167,14 @@ class _PushRun:
         if not polled and not idle:
             return []
         chunks = {topic: [self._masked.mask(chunk)[0] if self._masked else chunk] for topic, chunk in polled}
-        self._account(self._pipeline.step(chunks, list(self._reader.positions), idle))
+        now_s, positions, ends = time.monotonic(), self._reader.positions, self._reader.end_offsets
+        derived = {partition: 0 for partition in positions if partition[0] in self._derived}
+        if all(partition in ends and positions[partition] >= ends[partition] for partition in derived):
+            self._settled_ms = self._time.settled_ms(now_s)
+        limit_ms = self._settled_ms if derived or any(topic != self._table for topic, _ in idle) else None
+        result = self._pipeline.step(chunks, positions, idle, watermark_limit_ms=limit_ms, derived_offsets=derived)
+        self._time.note(now_s, result.highest_ms)
+        self._account(result)
         return self._pipeline.rows()
 
     def _account(self, result: StepResult) -> None:

@@ -67,7 +67,8 @@ def _push(session: Session, statement: PushQuery, options: SqlOptions) -> SqlAns
         return flink_jobs.push_query(session, plan, options, statement.limit)
     from logctl.admin.sql.push import push_query
 
-    return push_query(session, plan, options, statement.limit)
+    derived_topics = {query.sink.topic for query in definitions.queries.values()}
+    return push_query(session, plan, options, statement.limit, derived_topics)
 
 
 def _operation(text: str, statement: SqlStatement, options: SqlOptions) -> Unresolved:

@@ -31,11 +31,13 @@ _REASON_CHARACTERS: Final = 240
 
 
 class PartitionProgress(NamedTuple):
-    """`offset`: the next to read. The state depends on the `replay_records` records from `replay_offset` on."""
+    """`offset`: the next to read. The state depends on the `replay_records` records from `replay_offset` on.
+    `derived_offset`: from here on the records were read as results of queries, which a rebuild repeats; -1 if never."""
 
     offset: int
     replay_offset: int
     replay_records: int = 0
+    derived_offset: int = -1
 
 
 class QueryTotals(NamedTuple):
@@ -64,6 +66,10 @@ class QueryCheckpoint(NamedTuple):
     @property
     def offsets(self) -> dict[TopicPartition, int]:
         return {partition: progress.offset for partition, progress in self.partitions.items()}
+
+    @property
+    def derived_offsets(self) -> dict[TopicPartition, int]:
+        return {key: found.derived_offset for key, found in self.partitions.items() if found.derived_offset >= 0}
 
 
 class CommittedOffset(NamedTuple):

@@ -20,6 +20,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.errors import UsageError
+from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.checkpoint import (
     PartitionProgress,
     QueryCheckpoint,
@@ -31,10 +32,11 @@ from logctl.services.sql.checkpoint import (
 )
 from logctl.services.sql.commits import TIMEOUT_S, QueryCommitter, input_partitions
 from logctl.services.sql.inputs import QueryInputs, StepInput, StepLimits, count_records
-from logctl.services.sql.problems import QueryFailed
+from logctl.services.sql.problems import QueryFailed, QueryProblem
 from logctl.services.sql.rebuild import QueryEngineParts, replay, replay_spans
 from logctl.services.sql.replay_marks import QueryProgress, ReplayMark, advanced, moved_to, replayed_topics
 from logctl.services.sql.state_folder import QueryStore
+from logctl.sql.continuous.event_time import NO_TIME
 from logctl.sql.continuous.pipeline import QueryPipeline, StepResult
 from logctl.sql.continuous.replay import StateFingerprints, highest_stream_time_ms, horizon_ms
 from logctl.sql.definitions import QueryDefinition, plan_of
@@ -59,6 +61,7 @@ class QueryRun:
         folder: Path,
         limits: StepLimits,
         lifetime: Deadline,
+        chains: QueryChains,
     ) -> None:
         try:
             self._plan = plan_of(query)
@@ -72,6 +75,8 @@ class QueryRun:
         self._folder = folder
         self._limits = limits
         self._lifetime = lifetime
+        self._chains = chains
+        self._limit_ms: int | None = None
         self._store: QueryStore | None = None
         self._mark: ReplayMark | None = None
         self._idle: frozenset[TopicPartition] = frozenset()
@@ -116,8 +121,11 @@ class QueryRun:
         self._committer.check_sink(self.checkpoint)
         self._committer.commit(self.checkpoint, outbox if outbox and recovery is QueryRecovery.RESEND else ())
         store.outbox.clear()
-        offsets = self.checkpoint.offsets
-        self._inputs = QueryInputs(self._cluster, self._query, self._plan, offsets, self._limits, self._lifetime)
+        self._highest_ms = highest_stream_time_ms(store.database, self._plan)
+        self._inputs = QueryInputs(
+            self._cluster, self._query, self._plan, self.checkpoint, self._limits, self._lifetime, self._chains
+        )
+        self._inputs.finish(self.checkpoint.watermark_ms, self._highest_ms)
 
     def _open_pipeline(self, store: QueryStore) -> None:
         pipeline = QueryPipeline(store.database, self._plan, self._schemas)
@@ -157,24 +165,42 @@ class QueryRun:
         if not self._inputs.has_backlog:
             self._lifetime.pause(self._interval.left_s)
         step = self._inputs.next_input()
-        if step.offsets != self.checkpoint.offsets or step.idle - self._idle:
+        if step.offsets != self.checkpoint.offsets or step.idle - self._idle or self._has_higher_limit(step):
             self._interval = Deadline(self._limits.interval_s)
             self._take_step(step)
         elif self._committer.is_renewal_due:
             self._committer.check_sink(self.checkpoint)
             self._committer.commit(self.checkpoint)
-        self._idle = step.idle
+        self._idle, self._limit_ms = step.idle, step.watermark_limit_ms
+        self._inputs.finish(self.checkpoint.watermark_ms, self._highest_ms)
         if self._count_age.expired:
             self.state_rows, self._count_age = self._parts.pipeline.state_rows(), Deadline(1.0)
+
+    def obstacle(self) -> QueryProblem | None:
+        """Why results are held back although the query takes its steps."""
+        return self._inputs.obstacle()
+
+    def _has_higher_limit(self, step: StepInput) -> bool:
+        """Whether a limit that has held the watermark back has risen."""
+        limit_ms, watermark_ms = step.watermark_limit_ms, self.checkpoint.watermark_ms
+        if limit_ms is None or limit_ms == self._limit_ms:
+            return False
+        return min(limit_ms, self._highest_ms) > (NO_TIME if watermark_ms is None else watermark_ms)
 
     def _take_step(self, step: StepInput) -> None:
         store, before, (plan, database, pipeline, fingerprints) = self._store, self.checkpoint, self._parts
         assert store is not None
         database.begin()
-        result = pipeline.step(step.chunks, step.offsets, step.idle)
+        result = pipeline.step(
+            step.chunks,
+            step.offsets,
+            step.idle,
+            watermark_limit_ms=step.watermark_limit_ms,
+            derived_offsets=step.derived_offsets,
+        )
         records = pipeline.records()
         fingerprints.add(pipeline.joined_rows)
-        progress = advanced(plan, before.partitions, step.offsets, count_records(step.chunks))
+        progress = advanced(plan, before.partitions, step.offsets, count_records(step.chunks), step.derived_offsets)
         checkpoint = before._replace(
             partitions=self._with_mark(store, progress, result.watermark_ms),
             token=new_token(),
@@ -189,7 +215,7 @@ class QueryRun:
             store.outbox.write(checkpoint.token, records)
         database.commit()
         self._committer.commit(checkpoint, records)
-        self.checkpoint = checkpoint
+        self.checkpoint, self._highest_ms = checkpoint, result.highest_ms
         store.outbox.clear()
         self._inputs.adapt(len(records))
 

@@ -65,7 +65,10 @@ def replay(
     """Fill an empty database. Raises QueryFailed if the state is not the checkpoint's, and Cancelled."""
     plan, database, pipeline, fingerprints = parts
     table = joined_table_topic(plan)
-    limit_ms = NO_TIME if checkpoint.watermark_ms is None else checkpoint.watermark_ms
+    derived = checkpoint.derived_offsets
+    # The stream times of derived topics may be far ahead of the watermark under which their records were read.
+    is_held = any(topic != table for topic, _ in derived)
+    limit_ms = NO_TIME if checkpoint.watermark_ms is None or is_held else checkpoint.watermark_ms
     counts: Counter[TopicPartition] = Counter()
     with closing(ChunkReader(cluster, spans, timeout_s=TIMEOUT_S)) as reader:
         unfinished = set(spans)
@@ -78,7 +81,7 @@ def replay(
             unfinished = {partition for partition, (_, end) in spans.items() if reader.positions[partition] < end}
             database.begin()
             idle = checkpoint.partitions.keys() - unfinished
-            pipeline.step(chunks, checkpoint.partitions, idle, watermark_limit_ms=limit_ms)
+            pipeline.step(chunks, checkpoint.partitions, idle, watermark_limit_ms=limit_ms, derived_offsets=derived)
             fingerprints.add(pipeline.joined_rows)
             database.commit()
     database.begin()

@@ -29,17 +29,23 @@ def replayed_topics(plan: QueryPlan, kind: str) -> set[str]:
 
 
 def advanced(
-    plan: QueryPlan, before: QueryProgress, offsets: Mapping[TopicPartition, int], counts: Mapping[TopicPartition, int]
+    plan: QueryPlan,
+    before: QueryProgress,
+    offsets: Mapping[TopicPartition, int],
+    counts: Mapping[TopicPartition, int],
+    derived_offsets: Mapping[TopicPartition, int],
 ) -> QueryProgress:
     """The progress after a step that has read `counts` records. A partition that is new starts at offset 0."""
     needed = replayed_topics(plan, "STREAM") | replayed_topics(plan, "TABLE")
     after = {}
     for partition, offset in offsets.items():
-        _, replay_offset, replay_records = before.get(partition, PartitionProgress(0, 0))
+        _, replay_offset, replay_records, _ = before.get(partition, PartitionProgress(0, 0))
+        derived_offset = derived_offsets.get(partition, -1)
         if partition[0] in needed:
-            after[partition] = PartitionProgress(offset, replay_offset, replay_records + counts.get(partition, 0))
+            replay_records += counts.get(partition, 0)
+            after[partition] = PartitionProgress(offset, replay_offset, replay_records, derived_offset)
         else:
-            after[partition] = PartitionProgress(offset, offset)
+            after[partition] = PartitionProgress(offset, offset, 0, derived_offset)
     return after
 
 
@@ -49,6 +55,6 @@ def moved_to(plan: QueryPlan, progress: QueryProgress, mark: ReplayMark) -> Quer
     after = dict(progress)
     for partition, marked in mark.partitions.items():
         if partition[0] in topics:
-            offset, _, replay_records = progress[partition]
-            after[partition] = PartitionProgress(offset, marked.offset, replay_records - marked.replay_records)
+            replay_records = progress[partition].replay_records - marked.replay_records
+            after[partition] = progress[partition]._replace(replay_offset=marked.offset, replay_records=replay_records)
     return after

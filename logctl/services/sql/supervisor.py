@@ -20,6 +20,7 @@ from logctl.client.routing import Cluster
 from logctl.client.topic_table import TIMEOUT_S, UnsuitableTopic, create_table
 from logctl.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
 from logctl.services.runtime import Problem, Service
+from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.problems import GRANT_ADVICE
 from logctl.services.sql.state_folder import claimed_folder, instance_name, remove_other_queries
 from logctl.services.sql.tables import DefinedQueries, DefinitionsFollower, StatusTable
@@ -78,7 +79,7 @@ class QuerySupervisor:
         self._settings = settings
         self._cluster = cluster
         self._instance = instance_name(folder)
-        self._host = WorkerHost(folder, service.new_client, self._is_leader, service.log)
+        self._host = WorkerHost(folder, service.new_client, self._is_leader, service.log, QueryChains())
         self._lifetime = service.deadline(float("inf"))
         self._candidacy = Deadline(float("inf"))
         """Outlasts the workers, so that a successor does not fence their last steps."""
@@ -169,6 +170,7 @@ class QuerySupervisor:
     def _turn(self) -> LogctlError | None:
         """Pauses and terminations are carried out even while the status topic cannot be written."""
         defined, is_leader = self._definitions.defined, self._is_leader()
+        self._host.chains.define(defined.queries)
         is_replaced = self._election.current_leader not in (None, self._instance)
         for query_id, worker in list(self._workers.items()):
             if is_replaced or query_id not in defined.queries:
@@ -199,6 +201,7 @@ class QuerySupervisor:
                 return
             self._statuses = statuses
         defined, reported = self._definitions.defined, self._statuses.reported
+        self._host.chains.define(defined.queries)
         for query in defined.queries.values():
             if query.engine == "logctl" and query.id not in self._workers:
                 status = reported.get(query.id, QueryStatus(query.id, "starting"))._replace(instance=self._instance)

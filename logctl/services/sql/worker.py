@@ -13,6 +13,7 @@ from logctl.client.connections import Client
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
+from logctl.services.sql.chains import QueryChains
 from logctl.services.sql.checkpoint import QueryCheckpoint
 from logctl.services.sql.commits import RENEWAL_INTERVAL_S, TIMEOUT_S, QueryCommitter, input_partitions
 from logctl.services.sql.inputs import SMALLEST_STEP_BYTES, StepLimits
@@ -43,6 +44,7 @@ class WorkerHost(NamedTuple):
     new_client: Callable[[], Client]
     is_leader: Callable[[], bool]
     log: Callable[[str, str], None]
+    chains: QueryChains
 
 
 class QueryWorker:
@@ -94,13 +96,17 @@ class QueryWorker:
         if self.status.state != "waiting":
             self._enter("starting")
         with self._host.new_client() as client, self._settings.open_schemas() as schemas:
-            run = QueryRun(Cluster(client), query, schemas, self._folder, self._settings.limits, lifetime)
+            limits = self._settings.limits
+            run = QueryRun(Cluster(client), query, schemas, self._folder, limits, lifetime, self._host.chains)
             try:
                 run.open(self._settings.memory_bytes, self.status.read, self._announce)
                 while not lifetime.cancelled:
                     run.advance()
                     self._take(run.checkpoint, state_rows=run.state_rows)
-                    self._enter("running")
+                    if (obstacle := run.obstacle()) is None:
+                        self._enter("running")
+                    else:
+                        self._enter("waiting", obstacle.text, obstacle.advice)
                     self._retry_s = _FIRST_RETRY_S
             finally:
                 run.close()
@@ -145,6 +151,7 @@ class QueryWorker:
         self.status = self.status._replace(**checkpoint.totals._asdict(), watermark_ms=checkpoint.watermark_ms, **more)
 
     def _enter(self, state: QueryState, problem: str | None = None, advice: str | None = None) -> None:
+        self._host.chains.note_state(self.query.id, state)
         if (state, problem) != (self.status.state, self.status.problem):
             self.status = self.status._replace(state=state, problem=problem, advice=advice)
             verb = "has" if state == "failed" else "is"

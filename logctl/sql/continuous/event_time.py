@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import deque
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
@@ -37,6 +38,9 @@ class EventTime:
         text = json.dumps({side: list(times.items()) for side, times in self.stream_times_ms.items()})
         database.execute(f"UPDATE state_event_time SET stream_times = '{text}', watermark_ms = {self.watermark_ms}")
 
+    def highest_ms(self, sides: Collection[str]) -> int:
+        return max((time_ms for side in sides for time_ms in self.stream_times_ms[side].values()), default=NO_TIME)
+
     def reached_ms(
         self, topics: Mapping[str, str], partitions: Collection[tuple[str, int]], idle: Collection[tuple[str, int]]
     ) -> int:
@@ -50,6 +54,25 @@ class EventTime:
             for topic, partition in partitions
             if topic == side_topic and (topic, partition) not in idle
         ]
-        if active:
-            return min(active)
-        return max((time_ms for side in topics for time_ms in self.stream_times_ms[side].values()), default=NO_TIME)
+        return min(active) if active else self.highest_ms(topics)
+
+
+class SettledTime:
+    """The highest stream time as it was `delay_s` ago. An idle input lets the watermark rise only this far, because the
+    records of a burst reach the partitions a moment apart. The moments that are passed in must not fall."""
+
+    def __init__(self, delay_s: float) -> None:
+        self.highest_ms = self._settled_ms = NO_TIME
+        self._delay_s = delay_s
+        self._rises: deque[tuple[float, int]] = deque()
+
+    def note(self, now_s: float, highest_ms: int) -> None:
+        if highest_ms > self.highest_ms:
+            self.highest_ms = highest_ms
+            self._rises.append((now_s, highest_ms))
+            self.settled_ms(now_s)
+
+    def settled_ms(self, now_s: float) -> int:
+        while self._rises and now_s - self._rises[0][0] >= self._delay_s:
+            self._settled_ms = self._rises.popleft()[1]
+        return self._settled_ms

@@ -4,7 +4,8 @@ The stages of a step pass rows with these columns:
 
     l, r           structs with the columns of the source and the joined relation, so that `l."NAME"` finds a field
     _time_ms       ROWTIME
-    _arrival_ms    the higher of the partition's stream time and the watermark when the record was read
+    _arrival_ms    the higher of the partition's stream time and the watermark when the record was read; only the
+                   watermark for a record that a query has written
     _order         stream time, partition, offset: follows the offsets of a partition, and merges partitions by time
     _is_tombstone  the record's value is null
     _key           only for a table: identifies the row
@@ -14,7 +15,7 @@ Rows lack `_arrival_ms` and `_order` if the query needs neither.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from logctl.sql.continuous.event_time import EventTime
@@ -62,7 +63,9 @@ class QueryInput:
         self._needs_stream_time = _needs_stream_time(plan)
         self.table = f"step_input_{side}" if self._needs_stream_time else self._decoded()
 
-    def load(self, chunks: Sequence[RecordChunk], time: EventTime) -> LoadedInput:
+    def load(
+        self, chunks: Sequence[RecordChunk], time: EventTime, derived_offsets: Mapping[tuple[str, int], int]
+    ) -> LoadedInput:
         """Also advances the stream times. A table's records without a key are left out and count as failed."""
         records = sum(chunk.rows for chunk in chunks)
         if not records:
@@ -71,7 +74,8 @@ class QueryInput:
         times_ms = time.stream_times_ms[self.side]
         rows = records - unreadable.count
         if self._needs_stream_time:
-            readable, rows = rows, self._tables.fill(self.table, self._query(times_ms, time.watermark_ms))
+            derived = {number: at for (topic, number), at in derived_offsets.items() if topic == self.relation.topic}
+            readable, rows = rows, self._tables.fill(self.table, self._query(times_ms, time.watermark_ms, derived))
             self._tables.failed_rows += readable - rows
         highest = f"SELECT ROWPARTITION, max(ROWTIME) FROM step_decoded_{self.side} WHERE {self._condition} GROUP BY 1"
         for partition, time_ms in self._tables.database.execute(highest).fetchall():
@@ -81,17 +85,25 @@ class QueryInput:
         first = FirstUnreadable(self.relation.topic, unreadable.partition, unreadable.offset, unreadable.reason)
         return LoadedInput(records, rows, unreadable.count, first)
 
-    def _query(self, times_ms: dict[int, int], watermark_ms: int) -> str:
-        before = f"MAP({list(times_ms)}::INTEGER[], {list(times_ms.values())}::BIGINT[])[ROWPARTITION]"
+    def _query(self, times_ms: dict[int, int], watermark_ms: int, derived_offsets: dict[int, int]) -> str:
+        before = f"{_by_partition(times_ms)}[ROWPARTITION]"
         running = "max(ROWTIME) OVER (PARTITION BY ROWPARTITION ORDER BY ROWOFFSET ROWS UNBOUNDED PRECEDING)"
         columns = [f"{{'t': greatest({before}, {running}), 'p': ROWPARTITION, 'o': ROWOFFSET}} AS _order"]
         if self.relation.kind == "TABLE":
             columns.append(f"{_struct(self._key_fields)} AS _key")
-        return f"SELECT *, greatest(_order.t, {watermark_ms}) AS _arrival_ms FROM {self._decoded(*columns)}"
+        arrival = f"greatest(_order.t, {watermark_ms})"
+        if derived_offsets:
+            is_derived = f"_order.o >= {_by_partition(derived_offsets)}[_order.p]"
+            arrival = f"CASE WHEN {is_derived} THEN {watermark_ms} ELSE {arrival} END"
+        return f"SELECT *, {arrival} AS _arrival_ms FROM {self._decoded(*columns)}"
 
     def _decoded(self, *more_columns: str) -> str:
         columns = [f"{_struct(self._fields)} AS {self.side}", "_is_tombstone", "ROWTIME AS _time_ms", *more_columns]
         return f"(SELECT {', '.join(columns)} FROM step_decoded_{self.side} AS decoded WHERE {self._condition})"
+
+
+def _by_partition(numbers: dict[int, int]) -> str:
+    return f"MAP({list(numbers)}::INTEGER[], {list(numbers.values())}::BIGINT[])"
 
 
 def _needs_stream_time(plan: QueryPlan) -> bool:

@@ -34,7 +34,8 @@ class ResultChange(NamedTuple):
 
 
 class StepResult(NamedTuple):
-    """The counts are those of one step. `watermark_ms`: None until every partition has a stream time or is idle."""
+    """The counts are those of one step. `watermark_ms`: None until every partition has a stream time or is idle.
+    `highest_ms`: the highest stream time of the inputs that move the watermark."""
 
     records_read: int = 0
     late: int = 0
@@ -42,6 +43,7 @@ class StepResult(NamedTuple):
     failed_rows: int = 0
     watermark_ms: int | None = None
     first_unreadable: FirstUnreadable | None = None
+    highest_ms: int = NO_TIME
 
 
 class QueryPipeline:
@@ -79,15 +81,18 @@ class QueryPipeline:
         idle: Collection[tuple[str, int]] = (),
         *,
         watermark_limit_ms: int | None = None,
+        derived_offsets: Mapping[tuple[str, int], int] | None = None,
     ) -> StepResult:
         """`chunks`: the new records by topic. `partitions`: (topic, partition) of all inputs. `idle`: the partitions
         that shall not hold the watermark back. `watermark_limit_ms`: the watermark does not rise above this time.
+        `derived_offsets`: queries have written a partition from this offset on, so the order of these records makes
+        none of them late. The caller limits the watermark by the progress of those queries.
 
         To rebuild the state, replay the records with the committed watermark as the limit (-1 if there was none), call
         only those partitions idle that have been replayed to their end, and then call `restore_watermark`."""
         self._tables.late = self._tables.failed_rows = 0
         time = EventTime.load(self._database)
-        loaded = [item.load(chunks.get(item.relation.topic, ()), time) for item in self._inputs]
+        loaded = [item.load(chunks.get(item.relation.topic, ()), time, derived_offsets or {}) for item in self._inputs]
         reached_ms = time.reached_ms(self._timed_topics, partitions, idle)
         if watermark_limit_ms is not None:
             reached_ms = min(reached_ms, watermark_limit_ms)
@@ -99,6 +104,7 @@ class QueryPipeline:
             failed_rows=self._tables.failed_rows,
             watermark_ms=None if time.watermark_ms == NO_TIME else time.watermark_ms,
             first_unreadable=next((item.first_unreadable for item in loaded if item.first_unreadable), None),
+            highest_ms=time.highest_ms(self._timed_topics),
         )
 
     def restore_watermark(self, watermark_ms: int | None) -> None:

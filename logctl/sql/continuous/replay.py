@@ -5,7 +5,7 @@ differ, and a fingerprint covers them:
 
 - Compaction may have removed a table's row in favour of a record that the query has not read yet. Rows can only be
   lost that way, so the number of rows is enough.
-- A record that was late only because its partition was idle is not late in a replay, and may match a row of an outer
+- A record that was late only because of the watermark is not late in a replay, and may match a row of an outer
   join. Matches can only be gained that way, so their number is enough.
 - Aggregates over a join depend on the order in which the two sides arrived. A sum of hashes covers the joined rows,
   without those of closed windows.
@@ -61,9 +61,15 @@ def _join_delay_ms(plan: QueryPlan) -> int:
 
 
 def highest_stream_time_ms(database: duckdb.DuckDBPyConnection, plan: QueryPlan) -> int:
-    times_ms = EventTime.load(database).stream_times_ms
-    sides = "lr" if _joins_streams(plan) else "l"
-    return max((time_ms for side in sides for time_ms in times_ms[side].values()), default=NO_TIME)
+    return EventTime.load(database).highest_ms("lr" if _joins_streams(plan) else "l")
+
+
+def result_delay_ms(plan: QueryPlan) -> int | None:
+    """How far behind the watermark the results may be that wait for it. None: no result waits for the watermark."""
+    if plan.window is not None and plan.emit_final:
+        return plan.window.size_ms + plan.window.grace_ms + _join_delay_ms(plan)
+    is_outer = plan.join is not None and plan.join.kind != "INNER"
+    return _join_delay_ms(plan) if is_outer and _joins_streams(plan) else None
 
 
 class StateFingerprints:
