@@ -242,7 +242,8 @@ def read_again(scan: TopicScan, shown: BrowsedRecord) -> BrowsedRecord:
     is_same = hash(found.record) == shown.whole_hash if shown.is_cut else found.record == shown.record
     if not is_same or found.is_masked != shown.is_masked:
         raise OperationFailed(
-            f"{scan.topic}:{shown.partition}@{shown.record.offset} now has a different record than the one shown"
+            f"{scan.topic}:{shown.partition}@{shown.record.offset} now has a different record than the one shown",
+            "the topic may have been truncated or created again; open the topic again",
         )
     return found
 

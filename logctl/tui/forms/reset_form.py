@@ -27,7 +27,7 @@ _TARGETS: Final = {
 }
 _TYPED: Final = {
     "time": FormField(
-        "time", "Time", help="How long ago (5m, 2h, 1d), or a time in UTC: 2026-01-31T12:00.", placeholder="5m ago"
+        "time", "Time", help="Reset to this time: 5m, 2h or 1d ago, or 2026-01-31T12:00 (UTC).", placeholder="5m ago"
     ),
     "to_offset": FormField("to_offset", "Offset", help="The new offset for every partition.", placeholder="number"),
     "shift_by": FormField(
