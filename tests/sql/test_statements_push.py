@@ -91,6 +91,13 @@ def test_an_empty_partition_does_not_keep_a_window_open(operator, monkeypatch) -
         assert take(answer, 1) == [("a", 3)]
 
 
+def test_a_failed_row_stays_in_the_result_and_the_notice_says_so(operator) -> None:
+    operator.produce("orders", order("a", 0))
+    with pushed(operator, "SELECT customer, 1 / amount FROM orders EMIT CHANGES", from_beginning=True) as answer:
+        assert take(answer, 1) == [("a", None)]
+    assert answer.notices == ["1 failed row: an expression is NULL after an overflow, a bad cast or a division by zero"]
+
+
 def test_unreadable_records_are_reported_or_fail_the_query(operator) -> None:
     operator.produce("orders", "a|{", order("a", 1))
     with pushed(operator, "SELECT amount FROM orders EMIT CHANGES", from_beginning=True) as answer:

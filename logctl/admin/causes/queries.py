@@ -75,9 +75,11 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
             findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, condition.advice or ""))
         if status := condition.status:
             counts = {"late record": status.late, "unreadable record": status.unreadable}
-            counts["failed row"] = status.failed_rows
-            if left_out := [counted(number, noun) for noun, number in counts.items() if number]:
-                sentence, hint = f"the query has left out {', '.join(left_out)}", f"`logctl query describe {query.id}`"
+            left_out = [counted(number, noun) for noun, number in counts.items() if number]
+            facts = [f"has left out {', '.join(left_out)}"] if left_out else []
+            facts += [f"has counted {counted(status.failed_rows, 'failed row')}"] if status.failed_rows else []
+            if facts:
+                sentence, hint = f"the query {' and '.join(facts)}", f"`logctl query describe {query.id}`"
                 findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, f"see {hint}"))
     if unassigned:
         which = f"query {unassigned[0][0].id}" if len(unassigned) == 1 else f"{len(unassigned):,} queries"

@@ -44,6 +44,13 @@ IDLE_AFTER_S: Final = 3.0
 _POLL_S: Final = 0.2
 _FETCH_BYTES: Final = 2 << 20
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
+_FAILED_ROW: Final = "failed row"
+_FAILED_EXPRESSION: Final = "an expression is NULL after an overflow, a bad cast or a division by zero"
+
+
+def _affected(count: int, noun: str) -> str:
+    """A failed row stays in the result."""
+    return counted(count, noun) + ("" if noun == _FAILED_ROW else " left out")
 
 
 def push_query(
@@ -110,7 +117,7 @@ class _PushRun:
             raise OperationFailed(f"the query has failed: {str(error).partition(chr(10))[0]}") from None
         finally:
             self.notices += [
-                f"{counted(count, noun)} left out in all"
+                f"{_affected(count, noun)} in all"
                 for noun, count in self._left_out.items()
                 if count > self._announced[noun]
             ]
@@ -183,14 +190,15 @@ class _PushRun:
         where = f"partition {first.partition} of {first.topic}, offset {first.offset}: {first.reason}" if first else ""
         reasons = {
             "unreadable record": (result.unreadable, f"the first is in {where}"),
-            "row": (result.failed_rows, "an expression has failed, as by an overflow, a cast or a division by zero"),
+            _FAILED_ROW: (result.failed_rows, _FAILED_EXPRESSION),
             "late record": (result.late, "the grace period had ended"),
         }
         for noun, (count, reason) in reasons.items():
             if count and self._options.strict and noun != "late record":
-                raise OperationFailed(f"{counted(count, noun)} would be left out: {reason}", "leave out --strict")
+                effect = "" if noun == _FAILED_ROW else " would be left out"
+                raise OperationFailed(f"{counted(count, noun)}{effect}: {reason}", "leave out --strict")
             if count and not self._left_out[noun]:
-                self.notices.append(f"{counted(count, noun)} left out: {reason}")
+                self.notices.append(f"{_affected(count, noun)}: {reason}")
                 self._announced[noun] = count
             self._left_out[noun] += count
 

@@ -17,7 +17,7 @@ from logctl.tui.widgets.styled import Line, wrapped
 
 _ROLES: Final = {"running": GOOD, "failed": ALERT, "paused": MUTED}
 _LEFT_OUT: Final = {"LATE": "late", "UNREADABLE": "unreadable", "FAILED-ROWS": "failed_rows"}
-"""Column -> its count of records that are missing in the result."""
+"""Column -> its count of records that are missing or incomplete in the result."""
 
 
 def _to_restart(items: Sequence[Item]) -> Mapping[str, Any]:
