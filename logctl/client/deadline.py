@@ -73,6 +73,10 @@ class Deadline:
         """An earlier deadline for one part of the work, never later than this one."""
         return Deadline(min(timeout_s, self.left_s), self._clock, self)
 
+    def at_least(self, timeout_s: float) -> Deadline:
+        """A deadline for one part of the work that may end later than this one. Both are cancelled together."""
+        return Deadline(max(timeout_s, self.left_s), self._clock, self)
+
     def extend(self, seconds: float) -> None:
         """Move the end, here and of the whole work: a wait that a broker's quota demands does not count."""
         self._end_s += seconds

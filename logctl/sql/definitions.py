@@ -30,7 +30,8 @@ class QueryDefinition(NamedTuple):
 
     `inputs` and `sink` are the relations as they were when the query was created. `start_offsets`: for each input
     topic, the first offset of each partition; a partition that was added later starts at 0. `topic_ids`: the ids of
-    the input topics as `uuid_text` writes them; a topic is missing on a cluster without topic ids."""
+    the input topics, and for Flink of the sink's topic, as `uuid_text` writes them; a topic is missing on a cluster
+    without topic ids."""
 
     id: str
     statement: str

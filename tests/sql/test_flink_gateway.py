@@ -11,11 +11,12 @@ from support.command_runner import run_command
 from support.scripted_http import Request, Scripted, scripted_http
 
 from logctl.admin.contexts.session import ClusterTarget, Session, open_session
+from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.flink_gateway import FlinkSession
 from logctl.admin.sql.flink_inputs import flink_connection
-from logctl.admin.sql.flink_jobs import FlinkJob, list_jobs
+from logctl.admin.sql.flink_jobs import FlinkJob, ask, list_jobs
 from logctl.client.deadline import Deadline
-from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
+from logctl.errors import DeadlineExceeded, OperationFailed, Unreachable, UsageError
 from logctl.security.http_json import JsonService
 
 Result = Callable[[int], tuple[int, Any]]
@@ -97,6 +98,28 @@ def test_jobs_are_those_of_this_cluster_and_a_live_job_hides_an_ended_job(monkey
     with gateway(lambda token: page(rows, None)) as scripted, session_with(scripted, login) as session:
         assert list_jobs(session.cluster, session.deadline) == {"A": FlinkJob("1", "A", "RUNNING")}
     assert {request.authorization for request in scripted.requests} == {"Basic YW5uOnB3"}
+
+
+def test_a_change_waits_for_a_cold_jvm_and_a_listing_does_not() -> None:
+    """Each response takes 20 s on the deadline's clock."""
+
+    def result(token: int) -> tuple[int, Any]:
+        return page([], token + 1) if token < 3 else page([], None, "EOS")
+
+    with gateway(result) as scripted, session_with(scripted) as session:
+        deadline = Deadline(30, lambda: 20.0 * len(scripted.requests))
+        assert list_jobs(session.cluster, deadline) == {}
+        with pytest.raises(Unreachable, match="no response within 90 s"):
+            list_jobs(session.cluster, Deadline(90, lambda: 20.0 * len(scripted.requests)), is_patient=False)
+
+
+def test_the_session_of_a_select_is_closed_only_after_the_submission() -> None:
+    """Flink does not cancel a job whose submission it has interrupted."""
+    pages = [page([], 0, "NOT_READY")] * 3 + [page([], 1)]
+    with gateway(lambda token: pages.pop(0)) as scripted, session_with(scripted) as session:
+        with ask(session, "SELECT 1", SqlOptions(engine="flink"), lambda name: None) as answer:
+            assert next(answer.batches()) == []
+        assert (pages, scripted.requests[-1].method) == ([], "DELETE")
 
 
 def test_a_password_goes_only_to_loopback_or_through_tls(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -21,13 +21,16 @@ from support.ports import free_port
 from support.sql_oracle import CASES, FIELDS, PARTITIONS, OracleEvent, declarations, random_events
 
 from logctl.admin.contexts.session import ClusterTarget, open_session
+from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.flink_inputs import topic_ranges
+from logctl.admin.sql.statements import prepare
 from logctl.client.chunk_reader import ChunkReader
 from logctl.client.deadline import Deadline
+from logctl.errors import OperationFailed
 
-pytestmark = pytest.mark.java
+pytestmark = [pytest.mark.java, pytest.mark.timeout(900)]  # the first test also waits for a cold JVM
 
-PATIENCE_S = 120
+PATIENCE_S = 240
 PASSWORD = "it's \"a\" s3cret\\"
 FROM_THE_BEGINNING = "SET 'auto.offset.reset' = 'earliest';"
 THINGS = [
@@ -69,7 +72,8 @@ class Site(NamedTuple):
 
     def running_jobs(self) -> list[str]:
         with self.flink.session() as session:
-            return [name for _, name, state, _ in session.execute("SHOW JOBS", Deadline(60)) if state == "RUNNING"]
+            jobs = session.execute("SHOW JOBS", Deadline(PATIENCE_S))
+        return [name for _, name, state, _ in jobs if state == "RUNNING"]
 
 
 @pytest.fixture(scope="module")
@@ -210,6 +214,23 @@ def test_a_question_has_the_answer_of_duckdb(site: Site, events: list[OracleEven
     on_flink, own = map(json.loads, site.both_answers(question))
     assert len(own["rows"]) >= 2
     assert (on_flink["columns"], on_flink["rows"]) == (own["columns"], own["rows"])
+
+
+def test_a_push_query_fails_with_its_topic_and_does_not_create_it_again(site: Site) -> None:
+    fill(site.address, "brief", [(None, b'{"n": 1}')])
+    site.logctl("sql", "--yes", "CREATE STREAM brief (n INT) WITH (KAFKA_TOPIC='brief', VALUE_FORMAT='JSON')")
+    target = ClusterTarget(site.address, flink=site.flink.url)
+    options = SqlOptions(engine="flink", from_beginning=True)
+    with (
+        open_session(target, PATIENCE_S) as session,
+        prepare(session, "SELECT n FROM brief EMIT CHANGES", options) as answer,
+    ):
+        assert next(filter(None, answer.batches())) == [(1,)]
+        site.logctl("topic", "delete", "brief", "--yes")
+        with pytest.raises(OperationFailed, match="the input topic brief does not exist"):
+            list(answer.batches())
+    settles(site.running_jobs, [], PATIENCE_S)
+    assert "brief" not in site.logctl("topic", "list", "-o", "name").out.split()
 
 
 def test_masks_refuse_flink(site: Site) -> None:

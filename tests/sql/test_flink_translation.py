@@ -150,6 +150,7 @@ def test_a_question_has_the_columns_of_duckdb_and_reads_only_the_used_fields() -
     ("text", "named"),
     [
         ("SELECT median(n) FROM t", "the function MEDIAN"),
+        ("SELECT extract(dow FROM _timestamp) FROM t", "the day of the week"),
         ("SELECT sum(n) OVER () FROM t", "WINDOW"),
         ("SELECT DISTINCT ON (n) name FROM t", "ON in DISTINCT"),
         ("SELECT n FROM t USING SAMPLE 5", "SAMPLE in SELECT"),
@@ -207,3 +208,8 @@ def test_only_a_row_that_is_not_replaced_becomes_a_tombstone() -> None:
     assert changelog.rows([("UPDATE_AFTER", ["b", "5", "b"]), ("DELETE", ["b", "5", "b"])]) == [("a", None), ("b", 5)]
     assert changelog.rows([]) == [("b", None)]
     assert changelog.rows([]) == []
+
+
+def test_no_consumer_of_a_job_creates_its_topic() -> None:
+    sources = program("STREAM r AS SELECT s.id, n FROM s JOIN names ON s.id = names.id").definitions[:2]
+    assert ["'properties.allow.auto.create.topics' = 'false'" in source for source in sources] == [True, True]

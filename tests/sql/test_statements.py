@@ -420,7 +420,7 @@ def jobs(monkeypatch) -> dict[str, flink_jobs.FlinkJob]:
         jobs[query.id] = flink_jobs.FlinkJob(f"job of {query.id}", query.id, state)
         return jobs[query.id]
 
-    monkeypatch.setattr(flink_jobs, "list_jobs", lambda cluster, deadline: jobs)
+    monkeypatch.setattr(flink_jobs, "list_jobs", lambda cluster, deadline, is_patient=True: jobs)
     monkeypatch.setattr(flink_jobs, "submit_query", partial(set_state, "RUNNING"))
     monkeypatch.setattr(flink_jobs, "stop_query", partial(set_state, "CANCELED"))
     return jobs
@@ -457,6 +457,37 @@ def test_a_failed_submission_is_made_up_for_and_a_failed_stop_keeps_the_query(op
     assert operator.listed() == []
 
 
+@pytest.mark.parametrize(("role", "topic"), [("input", "orders"), ("result", "LARGE")])
+def test_a_flink_query_fails_with_its_topic(operator, jobs, role: str, topic: str) -> None:
+    def conditions() -> list[tuple[str, str | None]]:
+        return [(query["state"], query["problem"]) for query in operator.listed()]
+
+    operator.sql(f"{ORDERS}; {LARGE}", "--engine", "flink")
+    operator.run("topic", "delete", topic, "-y")
+    assert conditions() == [("failed", f"the {role} topic {topic} does not exist")]
+    operator.run("topic", "create", topic)
+    problem = f"the {role} topic {topic} was deleted and created again"
+    assert conditions() == [("failed", problem)]
+    assert problem in [cause["detail"] for cause in health(operator, code=1)["causes"]]
+    assert problem in operator.sql(LARGE, "--engine", "flink", code=1).err
+    operator.run("query", "restart", "large", "--from", "earliest", "-y")
+    assert conditions() == [("running", None)]
+
+
+def test_a_repeated_statement_names_a_lost_job_and_another_engine(operator, jobs) -> None:
+    insert = "INSERT INTO large SELECT customer, amount FROM orders WHERE amount < 0"
+    tolerant = LARGE.replace("STREAM", "STREAM IF NOT EXISTS")
+    for _ in range(2):
+        assert "does not run" not in operator.sql(f"{ORDERS}; {LARGE}; {insert}", "--engine", "flink").err
+    jobs.clear()
+    for statement, code in ((LARGE, 1), (insert, 1), (tolerant, 0)):
+        told = operator.sql(statement, "--engine", "flink", code=code).err
+        assert "does not run: Flink has no job" in told
+        assert "logctl query restart" in told
+        assert "on the engine flink, not logctl" in operator.sql(statement, code=code).err
+    assert len(operator.definitions().queries) == 2
+
+
 def test_without_a_gateway_nothing_is_created(operator) -> None:
     operator.run("query", "apply", f"{ORDERS}; {LARGE}", "--engine", "flink", code=2)
     assert (operator.topics(), operator.definitions().relations) == ({"orders"}, {})
@@ -475,9 +506,10 @@ def test_health_reports_stopped_queries(operator, monkeypatch) -> None:
         patch.delattr(definition_store, "_committed_records")  # a cluster without definitions costs no read
         assert "sql" not in health(operator)["checks"]
     operator.apply(ORDERS, TOTALS)
-    operator.report("TOTALS", "running", late=3)
+    operator.report("TOTALS", "running", late=3, failed_rows=2)
     [finding] = [finding for finding in health(operator)["findings"] if finding["check"] == "sql"]
-    assert (finding["severity"], finding["sentence"]) == ("info", "the query has left out 3 late records")
+    sentence = "the query has left out 3 late records and has counted 2 failed rows"
+    assert (finding["severity"], finding["sentence"]) == ("info", sentence)
     operator.report("TOTALS", "failed", problem="the state is lost", advice="restart it")
     [cause] = health(operator, code=1)["causes"]
     assert (cause["kind"], cause["detail"], cause["hint"]) == ("query-stopped", "the state is lost", "restart it")

@@ -44,7 +44,7 @@ class RunningFlink(NamedTuple):
     @contextmanager
     def session(self, settings: Mapping[str, str] | None = None) -> Iterator[FlinkSession]:
         service = JsonService("Flink", [self.url])
-        with closing(service), FlinkSession(service, settings or {}, Deadline(60)) as session:
+        with closing(service), FlinkSession(service, settings or {}, Deadline(_START_S)) as session:
             yield session
 
     def cpu_s(self) -> float:

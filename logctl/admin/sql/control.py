@@ -196,7 +196,8 @@ class RestartQuery(NamedTuple):
         if query.engine == "flink":
             if self.start == "committed":
                 raise UsageError(
-                    "the input offsets of a Flink job are not known", "use --from earliest or --from latest"
+                    "the offsets that a Flink job commits may be behind its results, so records could be read twice",
+                    "use --from earliest or --from latest",
                 )
             return
         status = read_statuses(session.cluster, session.deadline).get(query.id)

@@ -18,6 +18,7 @@ from logctl.admin.sql.answer import SqlOptions
 from logctl.admin.sql.definition_plans import PlannedStatement, edit_plan, observe_jobs, sequence_of, submit_plan
 from logctl.admin.sql.definition_rules import DefinitionEdit, apply_edit, find_relation, label, refuse_unreadable
 from logctl.admin.sql.definition_store import read_definitions
+from logctl.admin.sql.query_reads import UNASSIGNED, query_conditions
 from logctl.admin.sql.registry_schemas import registry_schemas
 from logctl.admin.topics.changes import CreateTopic
 from logctl.client.names import check_name
@@ -89,6 +90,7 @@ class _DefinitionDraft:
         self._relations: list[SqlRelation] = []
         self._queries: list[QueryDefinition] = []
         self._unsubmitted: list[QueryDefinition] = []
+        self._repeated: list[tuple[QueryDefinition, bool]] = []  # and whether the statement has IF NOT EXISTS
         self._notes: list[str] = []
         self._warnings: list[str] = []
 
@@ -102,6 +104,7 @@ class _DefinitionDraft:
             self._insert_into(entry, statement)
 
     def plan(self, title: str) -> Plan:
+        self._check_repeated_queries()
         snapshot = Snapshot(self._session.cluster.cluster_id)
         plans = [
             *(topic.plan(snapshot) for topic in self._new_topics.values()),
@@ -149,7 +152,7 @@ class _DefinitionDraft:
             return
         plan = self._plan_query(entry, statement)
         if existing is not None:
-            same = self._same_query(plan, entry.options, is_insert=False)
+            same = self._same_query(plan, entry.options, is_insert=False, is_tolerant=statement.if_not_exists)
             self._keep(existing, statement, is_same=same is not None)
             return
         query = self._new_query(entry, plan)
@@ -159,7 +162,7 @@ class _DefinitionDraft:
     def _insert_into(self, entry: CreateStatement, statement: InsertSelect) -> None:
         find_relation(self._definitions, statement.name)
         plan = self._plan_query(entry, statement)
-        if (same := self._same_query(plan, entry.options, is_insert=True)) is not None:
+        if (same := self._same_query(plan, entry.options, is_insert=True, is_tolerant=False)) is not None:
             self._notes.append(f"query {same.id} already writes these rows to {label(plan.sink)}")
             return
         if plan.sink.topic not in self._new_topics:
@@ -209,18 +212,45 @@ class _DefinitionDraft:
         check_writable(plan.sink)
         return plan
 
-    def _same_query(self, plan: QueryPlan, options: SqlOptions, *, is_insert: bool) -> QueryDefinition | None:
-        """The query with the same plan and engine. A query that never got its Flink job is submitted."""
-        for query in self._definitions.writers_of(plan.sink.name):
-            is_alike = (query.is_insert, query.engine) == (is_insert, options.engine)
-            if not is_alike or _meaning(plan_of(query)) != _meaning(plan):
-                continue
+    def _same_query(
+        self, plan: QueryPlan, options: SqlOptions, *, is_insert: bool, is_tolerant: bool
+    ) -> QueryDefinition | None:
+        """The query with the same plan. A query that never got its Flink job is submitted. `is_tolerant`: the
+        statement has IF NOT EXISTS."""
+        writers = (query for query in self._definitions.writers_of(plan.sink.name) if query.is_insert == is_insert)
+        alike = [query for query in writers if _meaning(plan_of(query)) == _meaning(plan)]
+        query = min(alike, key=lambda query: query.engine != options.engine, default=None)
+        if query is None:
+            return None
+        if query.engine != options.engine:
+            problem = f"query {query.id} already runs this statement on the engine {query.engine}, not {options.engine}"
+            removal = "terminate the query" if is_insert else f"DROP {label(plan.sink)}"
+            self._object(problem, f"use --engine {query.engine}; to change the engine, {removal} first", is_tolerant)
+        elif query not in (*self._queries, *self._unsubmitted):
             is_unsubmitted = query.engine == "flink" and query.flink_job_id is None
-            if is_unsubmitted and query not in (*self._queries, *self._unsubmitted):
-                running = observe_jobs(self._session.cluster, (query.id,), self._session.deadline).states
-                self._unsubmitted += [] if running else [query]
-            return query
-        return None
+            if is_unsubmitted and not observe_jobs(self._session.cluster, (query.id,), self._session.deadline).states:
+                self._unsubmitted.append(query)
+            else:
+                self._repeated.append((query, is_tolerant))
+        return query
+
+    def _check_repeated_queries(self) -> None:
+        """A lost Flink job is not submitted again unasked: the new job would write its results a second time."""
+        queries = [query for query, _ in self._repeated]
+        conditions = query_conditions(self._session.cluster, queries, self._session.deadline)
+        for query, is_tolerant in self._repeated:
+            state, problem, advice, *_ = conditions[query.id]
+            is_flink = query.engine == "flink"
+            if state == "failed" or (is_flink and state in (UNASSIGNED, "waiting")):
+                sentence = f"query {query.id} exists, but does not run: {problem}"
+                self._object(sentence, advice or "see `logctl query list`", is_tolerant or not is_flink)
+            elif is_flink and state == "unknown":
+                self._warnings.append(f"query {query.id} exists, but its state is unknown: {problem}")
+
+    def _object(self, problem: str, advice: str, is_warning: bool) -> None:
+        if not is_warning:
+            raise OperationFailed(problem, advice)
+        self._warnings.append(f"{problem}; {advice}")
 
     def _new_query(self, entry: CreateStatement, plan: QueryPlan) -> QueryDefinition:
         session, from_end = self._session, entry.options.from_beginning is False

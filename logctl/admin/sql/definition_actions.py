@@ -80,9 +80,10 @@ def _with_topic_ids(cluster: Cluster, query: QueryDefinition, deadline: Deadline
         if patience.expired:
             raise StalePlan(f"topic {missing[0]} has been deleted since the plan was made", _REPEAT)
         backoff.pause(patience)
-    ids = {name: topics[name].id_text for name in query.input_topics if any(topics[name].topic_id)}
+    identified = names if query.engine == "flink" else query.input_topics
+    ids = {name: topics[name].id_text for name in identified if any(topics[name].topic_id)}
     for name, planned in query.topic_ids.items():
-        if ids.get(name) != planned:
+        if name in query.input_topics and ids.get(name) != planned:
             raise StalePlan(f"topic {name} has been deleted and created again since the plan was made", _REPEAT)
     firsts = {name: (0,) * len(topics[name].partitions) for name in query.input_topics}
     return query._replace(topic_ids=ids, start_offsets={**firsts, **query.start_offsets})

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING, Final
 
 from logctl.admin.sql.answer import SqlAnswer, SqlOptions, SqlRow
-from logctl.admin.sql.flink_gateway import FlinkOperation, FlinkSession, gateway_of
+from logctl.admin.sql.flink_gateway import LEAST_STATEMENT_S, FlinkOperation, FlinkSession, gateway_of
 from logctl.admin.sql.flink_inputs import flink_connection, sampled_reading, topic_ranges
+from logctl.admin.sql.flink_topics import CurrentTopics
 from logctl.admin.sql.masking import masking_rules
 from logctl.client.deadline import Deadline
-from logctl.errors import Cancelled, Declined, UsageError
+from logctl.errors import Cancelled, Declined, OperationFailed, UsageError
 from logctl.sql.continuous.plan import QueryPlan, SqlColumn, SqlRelation
 from logctl.sql.flink.connection import FlinkConnection
 from logctl.sql.flink.queries import FlinkProgram, select_program
@@ -24,7 +25,8 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 _POLL_S: Final = 0.1
-_LEAST_STATEMENT_S: Final = 120.0
+_TOPIC_CHECK_S: Final = 2.0
+_JOB_NAME: Final = "logctl sql"
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
 _WHOLE_TABLE: Final = "Flink reads a table from its beginning, so the existing rows come first"
 _UNCOUNTED: Final = (
@@ -47,7 +49,7 @@ def push_answer(session: Session, plan: QueryPlan, options: SqlOptions, limit: i
         notices.append(_WHOLE_TABLE)
     elif options.from_beginning is None:
         notices.append(_FROM_THE_END)
-    run = _FlinkRun(session, select_program(plan, readings, connection), connection, options)
+    run = _FlinkRun(session, select_program(plan, readings, connection), readings, connection, options)
     batches = run.batches(plan.sink.columns, limit)
     return SqlAnswer(plan.sink.columns, batches, notices, on_close=run.close, is_endless=True)
 
@@ -59,7 +61,7 @@ def question_answer(
     connection, question = _checked_connection(session, options), FlinkQuestion(text)
     inputs = {name: _question_input(session, name, declared(name), options) for name in question.names}
     columns, program = question.program(inputs, connection)
-    run = _FlinkRun(session, program, connection, options)
+    run = _FlinkRun(session, program, {each.relation.topic for each in inputs.values()}, connection, options)
     notices = [_UNCOUNTED] if inputs and not options.strict else []
     return SqlAnswer(columns, run.batches(columns, None), notices, on_close=run.close)
 
@@ -95,12 +97,20 @@ def _checked_connection(session: Session, options: SqlOptions) -> FlinkConnectio
 
 class _FlinkRun:
     def __init__(
-        self, session: Session, program: FlinkProgram, connection: FlinkConnection, options: SqlOptions
+        self,
+        session: Session,
+        program: FlinkProgram,
+        topics: Collection[str],
+        connection: FlinkConnection,
+        options: SqlOptions,
     ) -> None:
+        self._session = session
+        self._topics = topics
+        self._topic_ids = CurrentTopics(session.cluster, topics, session.deadline).ids if topics else {}
         self._cancelled = options.cancelled
-        self._timeout_s = max(session.timeout_s, _LEAST_STATEMENT_S)
+        self._timeout_s = max(session.timeout_s, LEAST_STATEMENT_S)
         deadline, gateway = Deadline(self._timeout_s), gateway_of(session.cluster, session.deadline)
-        settings = {**program.settings, "pipeline.name": "logctl sql"}
+        settings = {**program.settings, "pipeline.name": _JOB_NAME}
         with ExitStack() as resources:
             flink = resources.enter_context(FlinkSession(gateway, settings, session.deadline, connection.secrets()))
             for definition in program.definitions:
@@ -108,15 +118,42 @@ class _FlinkRun:
                 if self._is_cancelled():
                     raise Cancelled("the statement was cancelled")
             self._operation: FlinkOperation = flink.start(program.statement, deadline)
+            resources.callback(self._await_submission)
             self.close = resources.pop_all().close
+
+    def _await_submission(self) -> None:
+        if self._operation.is_pending:
+            self._warn("Flink is still submitting the job; waiting to cancel it")
+            self._operation.await_submission(Deadline(self._timeout_s))
+        if self._operation.is_pending:
+            self._warn(f"the job `{_JOB_NAME}` may still start; cancel it at Flink's JobManager")
+
+    def _warn(self, sentence: str) -> None:
+        with suppress(OSError):  # after SIGHUP the terminal is gone
+            self._session.front_end.warn(sentence)
+
+    def _check_topics(self) -> None:
+        """Flink waits for a deleted topic, and goes on with another topic of the same name."""
+        current = CurrentTopics(self._session.cluster, self._topics, Deadline(self._timeout_s))
+        if lost := current.first_lost(self._topics, self._topic_ids):
+            raise OperationFailed(lost.problem("input"), "repeat the statement when the topic has its records")
 
     def _is_cancelled(self) -> bool:
         return self._cancelled is not None and self._cancelled.is_set()
 
     def batches(self, columns: Sequence[SqlColumn], limit: int | None) -> Iterator[list[SqlRow]]:
         changelog = FlinkChangelog(columns)
+        next_check = Deadline(_TOPIC_CHECK_S)
         while limit != 0 and not self._is_cancelled():
-            page = self._operation.next_page(Deadline(self._timeout_s))
+            if self._topics and next_check.expired:
+                self._check_topics()
+                next_check.renew()
+            try:
+                page = self._operation.next_page(Deadline(self._timeout_s))
+            except OperationFailed:
+                if self._topics:
+                    self._check_topics()  # Flink's reason would not name the topic
+                raise
             rows = changelog.rows(page.rows)[:limit]
             limit = None if limit is None else limit - len(rows)
             yield rows

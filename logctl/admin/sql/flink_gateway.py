@@ -15,8 +15,11 @@ from logctl.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFai
 from logctl.security.http_json import JsonService
 from logctl.security.secrets import HIDDEN
 
+LEAST_STATEMENT_S: Final = 180.0
+"""The least time for Flink to plan and start a job. The first statement of a JVM takes most of it on a busy machine."""
 _POLL_S: Final = 0.05
 _CLOSE_S: Final = 5.0
+_RESPONSE_S: Final = 30.0
 _REASON_CHARACTERS: Final = 500
 _HANDLE: Final = re.compile(r"[0-9a-fA-F-]{1,64}")
 _NEXT_PAGE: Final = re.compile(r"/result/(\d+)")
@@ -33,16 +36,22 @@ class FlinkPage(NamedTuple):
 
 
 class FlinkOperation:
-    """A statement that the gateway has accepted."""
+    """A statement that the gateway has accepted. `is_pending`: Flink may still be planning or submitting it."""
 
     def __init__(self, session: FlinkSession, path: str) -> None:
         self._session = session
         self._path = path
         self._token = 0
+        self.is_pending = True
 
     def next_page(self, deadline: Deadline) -> FlinkPage:
         """Does not wait for rows. Raises OperationFailed with Flink's reason if the statement has failed."""
-        document = self._session.call("GET", f"{self._path}/result/{self._token}?rowFormat=JSON", deadline)
+        try:
+            document = self._session.call("GET", f"{self._path}/result/{self._token}?rowFormat=JSON", deadline)
+        except OperationFailed:
+            self.is_pending = False
+            raise
+        self.is_pending = document.get("resultType") == "NOT_READY"
         try:
             results, following = document.get("results") or {}, _NEXT_PAGE.search(document.get("nextResultUri") or "")
             rows = [(row["kind"], list(row["fields"])) for row in results.get("data") or ()]
@@ -52,6 +61,14 @@ class FlinkOperation:
             raise self._session.not_a_gateway() from None
         self._token = int(following[1]) if following else self._token
         return FlinkPage(rows, columns, is_last)
+
+    def await_submission(self, deadline: Deadline) -> None:
+        """Discards rows. Closing a session interrupts a submission, and Flink then runs the job without an owner."""
+        self._session.reconnect()
+        with suppress(LogctlError):
+            while self.is_pending and not deadline.expired:
+                self.next_page(deadline.at_most(_RESPONSE_S))
+                deadline.pause(_POLL_S if self.is_pending else 0)
 
     def pages(self, deadline: Deadline) -> Iterator[FlinkPage]:
         """Up to the last page. Raises DeadlineExceeded and Cancelled."""
@@ -93,8 +110,12 @@ class FlinkSession:
     def close(self) -> None:
         """Also cancels the jobs of SELECT statements. The gateway ends an idle session itself."""
         with suppress(LogctlError):
-            self._service.close()  # an interrupted request may have left its response unread
+            self.reconnect()
             self._service.call("DELETE", self._path, Deadline(_CLOSE_S), repeatable=True)
+
+    def reconnect(self) -> None:
+        """An interrupted request may have left its response unread."""
+        self._service.close()
 
     def start(self, statement: str, deadline: Deadline) -> FlinkOperation:
         accepted = self.call("POST", f"{self._path}/statements", deadline, {"statement": statement})

@@ -7,11 +7,11 @@ after an interruption, and the job id in a definition is only information. Flink
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from logctl.admin.sql.flink_gateway import FlinkSession, gateway_of
+from logctl.admin.sql.flink_gateway import LEAST_STATEMENT_S, FlinkSession, gateway_of
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed
@@ -28,8 +28,6 @@ _ENDED: Final = ("FINISHED", "CANCELED", "FAILED")
 _JOB_PREFIX: Final = "logctl-sql-"
 _TRANSACTIONAL_ID: Final = re.compile(r"logctl-sql-(\w+)-\d+-\d+")
 _POLL_S: Final = 0.2
-_PLANNING_S: Final = 120.0
-"""The least time for Flink to plan and start a job. The first statement of a JVM takes most of it on a busy machine."""
 _LOG_HINT: Final = "the JobManager's log has the cause (for a local Flink: `logctl service logs`)"
 
 
@@ -66,7 +64,7 @@ def submit_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -
     from logctl.sql.flink.queries import insert_program
 
     job = list_jobs(cluster, deadline).get(query.id)
-    deadline.extend(max(0.0, _PLANNING_S - deadline.left_s))
+    deadline.extend(max(0.0, LEAST_STATEMENT_S - deadline.left_s))
     if job is None or job.has_ended:
         gateway, plan = gateway_of(cluster, deadline), plan_of(query)
         connection = flink_connection(cluster, gateway.url)
@@ -133,10 +131,24 @@ def _transactional_ids(cluster: Cluster, states: tuple[str, ...], deadline: Dead
     return {match[0]: match[1] for match in matches if match}
 
 
-def list_jobs(cluster: Cluster, deadline: Deadline) -> dict[str, FlinkJob]:
-    """The latest job of each of this cluster's queries that Flink knows, by query id. Raises NoService."""
+def list_jobs(cluster: Cluster, deadline: Deadline, is_patient: bool = True) -> dict[str, FlinkJob]:
+    """The latest job of each of this cluster's queries that Flink knows, by query id. `is_patient`: a gateway that
+    responds gets the time that a cold JVM needs. Raises NoService."""
     with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session:
-        return _jobs(session, cluster, deadline)
+        if not is_patient:
+            return _jobs(session, cluster, deadline)
+        with _time_for_flink(deadline) as patience:
+            return _jobs(session, cluster, patience)
+
+
+@contextmanager
+def _time_for_flink(deadline: Deadline) -> Iterator[Deadline]:
+    """The time in the block does not count against `deadline`."""
+    patience = deadline.at_least(LEAST_STATEMENT_S)
+    try:
+        yield patience
+    finally:
+        deadline.extend(patience.elapsed_s)
 
 
 def _jobs(session: FlinkSession, cluster: Cluster, deadline: Deadline) -> dict[str, FlinkJob]:
@@ -157,17 +169,17 @@ def _name_suffix(cluster: Cluster, deadline: Deadline) -> str:
 
 def stop_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> None:
     """Stop the query's job, if it runs, wait for its end, and abort the transactions that it has left open."""
-    with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session:
+    with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session, _time_for_flink(deadline) as patience:
         stopped: set[str] = set()
-        while (job := _jobs(session, cluster, deadline).get(query.id)) is not None and not job.has_ended:
+        while (job := _jobs(session, cluster, patience).get(query.id)) is not None and not job.has_ended:
             if job.id not in stopped:
                 stopped.add(job.id)
-                session.execute(f"STOP JOB '{job.id}'", deadline)
-            if deadline.left_s < 2 * _POLL_S:
+                session.execute(f"STOP JOB '{job.id}'", patience)
+            if patience.left_s < 2 * _POLL_S:
                 raise DeadlineExceeded(
                     f"the Flink job of query {query.id} is still {job.state}", "see `logctl query list` for the outcome"
                 )
-            deadline.pause(_POLL_S)
+            patience.pause(_POLL_S)
     left_open = _transactional_ids(cluster, ("Ongoing",), deadline)
     _abort(cluster, [name for name, query_id in left_open.items() if query_id == query.id], deadline)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -11,6 +11,7 @@ from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.listings.units import duration_text
 from logctl.admin.sql.definition_rules import find_queries, unreadable_hint
 from logctl.admin.sql.definition_store import read_definitions, read_statuses
+from logctl.admin.sql.flink_topics import CurrentTopics
 from logctl.admin.sql.query_listing import DescribedQuery, ListedQueryPosition
 from logctl.admin.sql.query_positions import QueryPosition, query_positions
 from logctl.client.deadline import Deadline
@@ -57,12 +58,13 @@ def query_conditions(
         from logctl.admin.sql.flink_jobs import list_jobs
 
         try:
-            jobs = list_jobs(cluster, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2)))
+            jobs = list_jobs(cluster, deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2)), is_patient=False)
             conditions |= {query.id: _job_condition(query, jobs.get(query.id)) for query in of_flink}
         except Cancelled:
             raise
         except LogctlError as error:
             conditions |= {query.id: _unknown(error) for query in of_flink}
+        conditions |= _lost_topic_conditions(cluster, of_flink, conditions, deadline)
     return conditions
 
 
@@ -105,6 +107,24 @@ def _job_condition(query: QueryDefinition, job: FlinkJob | None) -> QueryConditi
         return QueryCondition(state, instance=f"Flink job {job.id}")
     advice = "Flink's log has the cause" + (f"; {restart}" if job.has_ended else "")
     return QueryCondition(state, f"the Flink job is {job.state}", advice, f"Flink job {job.id}")
+
+
+def _lost_topic_conditions(
+    cluster: Cluster, queries: Sequence[QueryDefinition], of_jobs: Mapping[str, QueryCondition], deadline: Deadline
+) -> dict[str, QueryCondition]:
+    """Flink calls a job RUNNING while it waits for a deleted topic, or uses another topic of the same name."""
+    names = {query.id: (*query.input_topics, query.sink.topic) for query in queries}
+    current, conditions = CurrentTopics(cluster, {name for each in names.values() for name in each}, deadline), {}
+    for query in queries:
+        if lost := current.first_lost(names[query.id], query.topic_ids):
+            problem = lost.problem("result" if lost.name == query.sink.topic else "input")
+            repair = "check the topic's partitions and settings" if lost.is_replaced else "create the topic"
+            advice = (
+                f"run `logctl query terminate {query.id}`; or {repair}, and run "
+                f"`logctl query restart {query.id} --from earliest`"
+            )
+            conditions[query.id] = QueryCondition("failed", problem, advice, of_jobs[query.id].instance)
+    return conditions
 
 
 def select_queries(definitions: SqlDefinitions, words: Sequence[str]) -> list[QueryDefinition]:

@@ -170,6 +170,10 @@ class QuestionTranslator(FlinkTranslator):
     def _of_timestamptrunc(self, node: exp.TimestampTrunc) -> str:
         return f"FLOOR({self.sql(node.this)} TO {_unit(node.text('unit'))})"
 
+    def _of_dayofweek(self, node: exp.DayOfWeek) -> str:
+        """The parser makes this node of `extract(dow FROM ...)` and of several functions."""
+        raise unsupported("the day of the week")
+
     def _of_extract(self, node: exp.Extract) -> str:
         return f"EXTRACT({_unit(node.name)} FROM {self.sql(node.expression)})"
 

@@ -138,6 +138,7 @@ class FlinkSource:
             options["scan.topic-partition-discovery.interval"] = "30s"
         if reading.group_id is not None:
             options["properties.group.id"] = reading.group_id
+        options["properties.allow.auto.create.topics"] = "false"
         return options | {"properties.isolation.level": "read_committed"}
 
     def _row_time_ms(self) -> str:
