@@ -113,9 +113,9 @@ def test_a_change_waits_for_a_cold_jvm_and_a_listing_does_not() -> None:
             list_jobs(session.cluster, Deadline(90, lambda: 20.0 * len(scripted.requests)), is_patient=False)
 
 
-def test_the_session_of_a_select_is_closed_only_after_the_submission() -> None:
-    """Flink does not cancel a job whose submission it has interrupted."""
-    pages = [page([], 0, "NOT_READY")] * 3 + [page([], 1)]
+def test_the_session_of_a_select_is_closed_only_after_the_job_has_started() -> None:
+    """Flink does not cancel a job whose submission it has interrupted, and may crash at a job that is starting."""
+    pages = [page([], 0, "NOT_READY")] * 3 + [page([], 1), page([], 2), page([["1"]], 3)]
     with gateway(lambda token: pages.pop(0)) as scripted, session_with(scripted) as session:
         with ask(session, "SELECT 1", SqlOptions(engine="flink"), lambda name: None) as answer:
             assert next(answer.batches()) == []

@@ -118,13 +118,13 @@ class _FlinkRun:
                 if self._is_cancelled():
                     raise Cancelled("the statement was cancelled")
             self._operation: FlinkOperation = flink.start(program.statement, deadline)
-            resources.callback(self._await_submission)
+            resources.callback(self._await_start)
             self.close = resources.pop_all().close
 
-    def _await_submission(self) -> None:
-        if self._operation.is_pending:
-            self._warn("Flink is still submitting the job; waiting to cancel it")
-            self._operation.await_submission(Deadline(self._timeout_s))
+    def _await_start(self) -> None:
+        if self._operation.is_starting:
+            self._warn("Flink is still starting the job; waiting to cancel it")
+            self._operation.await_start(Deadline(self._timeout_s))
         if self._operation.is_pending:
             self._warn(f"the job `{_JOB_NAME}` may still start; cancel it at Flink's JobManager")
 

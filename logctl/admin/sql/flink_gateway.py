@@ -20,6 +20,9 @@ LEAST_STATEMENT_S: Final = 180.0
 _POLL_S: Final = 0.05
 _CLOSE_S: Final = 5.0
 _RESPONSE_S: Final = 30.0
+_TASK_START_S: Final = 5.0
+"""Cancelling a SELECT while its sink is being opened ends the TaskManager (Flink 2.2). The gateway does not report the
+state of tasks, so only a row proves that the sink is open."""
 _REASON_CHARACTERS: Final = 500
 _HANDLE: Final = re.compile(r"[0-9a-fA-F-]{1,64}")
 _NEXT_PAGE: Final = re.compile(r"/result/(\d+)")
@@ -43,6 +46,12 @@ class FlinkOperation:
         self._path = path
         self._token = 0
         self.is_pending = True
+        self._task_start = Deadline(_TASK_START_S)
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether the job of a SELECT cannot be cancelled safely yet."""
+        return self.is_pending or not self._task_start.expired
 
     def next_page(self, deadline: Deadline) -> FlinkPage:
         """Does not wait for rows. Raises OperationFailed with Flink's reason if the statement has failed."""
@@ -50,7 +59,10 @@ class FlinkOperation:
             document = self._session.call("GET", f"{self._path}/result/{self._token}?rowFormat=JSON", deadline)
         except OperationFailed:
             self.is_pending = False
+            self._task_start.cancel()
             raise
+        if self.is_pending:
+            self._task_start.renew()
         self.is_pending = document.get("resultType") == "NOT_READY"
         try:
             results, following = document.get("results") or {}, _NEXT_PAGE.search(document.get("nextResultUri") or "")
@@ -60,15 +72,17 @@ class FlinkOperation:
         except (KeyError, TypeError, AttributeError):
             raise self._session.not_a_gateway() from None
         self._token = int(following[1]) if following else self._token
+        if rows or is_last:
+            self._task_start.cancel()
         return FlinkPage(rows, columns, is_last)
 
-    def await_submission(self, deadline: Deadline) -> None:
+    def await_start(self, deadline: Deadline) -> None:
         """Discards rows. Closing a session interrupts a submission, and Flink then runs the job without an owner."""
         self._session.reconnect()
         with suppress(LogctlError):
-            while self.is_pending and not deadline.expired:
+            while self.is_starting and not deadline.expired:
                 self.next_page(deadline.at_most(_RESPONSE_S))
-                deadline.pause(_POLL_S if self.is_pending else 0)
+                deadline.pause(_POLL_S if self.is_starting else 0)
 
     def pages(self, deadline: Deadline) -> Iterator[FlinkPage]:
         """Up to the last page. Raises DeadlineExceeded and Cancelled."""

@@ -48,7 +48,28 @@ public class LocalFlink {
         cluster.start();
         // Closing the cluster closes the sinks, which abort their open transactions.
         Runtime.getRuntime().addShutdownHook(new Thread(() -> cluster.closeAsync().join()));
+        new Thread(() -> replaceFailedTaskManagers(cluster), "TaskManager watcher").start();
         return cluster.getRestAddress().get().getPort();
+    }
+
+    /** A fatal error of one task ends the TaskManager, but not the JVM. Jobs go on from their checkpoints. */
+    private static void replaceFailedTaskManagers(MiniCluster cluster) {
+        boolean wasConnected = false;
+        while (true) {
+            try {
+                Thread.sleep(1000);
+                boolean isConnected = cluster.requestClusterOverview().get().getNumTaskManagersConnected() > 0;
+                if (wasConnected && !isConnected) {
+                    System.out.println("WARN The TaskManager has ended; starting another");
+                    cluster.startTaskManager();
+                }
+                wasConnected = isConnected;
+            } catch (Exception failure) {
+                if (!cluster.isRunning()) {
+                    return;
+                }
+            }
+        }
     }
 
     private static int startGateway(Configuration settings, int clusterPort, String port) throws Exception {
