@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
 import duckdb
 
 DEFAULT_MEMORY_BYTES: Final = 256 << 20
+_CACHED_STATEMENTS: Final = 64
+_CACHED_CHARACTERS: Final = 32 << 10
 
 
 def open_database(
@@ -42,6 +45,17 @@ def open_database(
     database.execute("SET enable_external_access = false")
     database.execute("SET lock_configuration = true")
     return database
+
+
+class StatementCache:
+    """Parses each repeated statement once. Parsing takes a fifth of a continuous query's small step."""
+
+    def __init__(self) -> None:
+        self._parsed = lru_cache(_CACHED_STATEMENTS)(lambda database, text: database.extract_statements(text)[0])
+
+    def execute(self, database: duckdb.DuckDBPyConnection, text: str) -> duckdb.DuckDBPyConnection:
+        """`text`: one statement."""
+        return database.execute(self._parsed(database, text) if len(text) <= _CACHED_CHARACTERS else text)
 
 
 def quote_name(name: str) -> str:

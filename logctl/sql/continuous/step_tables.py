@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.sql.continuous.plan import SqlExpression
+from logctl.sql.database import StatementCache
 
 if TYPE_CHECKING:
     import duckdb
@@ -20,6 +21,7 @@ class StepTables:
 
     def __init__(self, database: duckdb.DuckDBPyConnection) -> None:
         self.database = database
+        self._statements = StatementCache()
         self.late = 0
         self.failed_rows = 0
 
@@ -28,7 +30,7 @@ class StepTables:
         return int(self.row(f"CREATE OR REPLACE TEMP TABLE {table} AS {query}")[0])
 
     def row(self, query: str) -> tuple[Any, ...]:
-        return self.database.execute(query).fetchall()[0]
+        return self._statements.execute(self.database, query).fetchall()[0]
 
     def count_faults(self, table: str, is_late: str = "false") -> None:
         """`table` has the column `_has_failed`."""

@@ -13,7 +13,7 @@ import numpy as np
 
 from logctl.sql.arrow import ChunkTable
 from logctl.sql.continuous.plan import DataFormat, SqlColumn, SqlRelation
-from logctl.sql.database import quote_name, quote_text
+from logctl.sql.database import StatementCache, quote_name, quote_text
 from logctl.sql.formats import json_reading
 from logctl.sql.formats.column_types import row_type
 from logctl.sql.formats.json_rewriting import DocumentRewriter
@@ -176,6 +176,7 @@ class RowDecoder:
     def __init__(self, relation: SqlRelation, schemas: SqlSchemas | None, mask: str | None = None) -> None:
         check_formats(relation)
         self._relation = relation
+        self._statements = StatementCache()
         self._schemas = schemas
         self._key = _PayloadReader("key", relation.key_columns, relation.key_format, mask)
         self._value = _PayloadReader("value", relation.value_columns, relation.value_format, mask)
@@ -203,7 +204,7 @@ class RowDecoder:
             if marked and sum(reader.rewrite(marked) for reader in readers):
                 marked = self._run(database, chunks, table, is_rewritten=True)
             readable = f"SELECT * EXCLUDE ({_FAULTS}) FROM {table} WHERE {_FAULTS} = 0"
-            database.execute(f"CREATE OR REPLACE TEMP VIEW {quote_name(into)} AS {readable}")
+            self._statements.execute(database, f"CREATE OR REPLACE TEMP VIEW {quote_name(into)} AS {readable}")
             if not marked:
                 return UnreadableRecords()
             chunk, row, _ = marked[0]
@@ -223,10 +224,11 @@ class RowDecoder:
             source += " POSITIONAL JOIN (SELECT _key FROM _keys) k"
         for name, content in inputs.items():
             database.register(name, ChunkTable(content))
-        database.execute(f"CREATE OR REPLACE TEMP TABLE {table} AS {self._select(source, is_rewritten=is_rewritten)}")
+        execute, select = self._statements.execute, self._select(source, is_rewritten=is_rewritten)
+        execute(database, f"CREATE OR REPLACE TEMP TABLE {table} AS {select}")
         for name in inputs:
             database.unregister(name)
-        found = database.execute(f"SELECT ROWPARTITION, ROWOFFSET, {_FAULTS} FROM {table} WHERE {_FAULTS} > 0")
+        found = execute(database, f"SELECT ROWPARTITION, ROWOFFSET, {_FAULTS} FROM {table} WHERE {_FAULTS} > 0")
         faults = {(partition, offset): fault for partition, offset, fault in found.fetchall()}
         return [
             _MarkedRow(index, row, faults[position])
