@@ -92,7 +92,7 @@ def test_jobs_are_those_of_this_cluster_and_a_live_job_hides_an_ended_job(monkey
         ["1", "logctl-sql-A of cluster ours", "RUNNING", "2026-01-01"],
         ["2", "logctl-sql-A of cluster ours", "FAILED", "2026-01-02"],
         ["3", "logctl-sql-B of cluster theirs", "RUNNING", "2026-01-01"],
-        ["4", "a job of somebody else", "RUNNING", "2026-01-01"],
+        ["4", "a job of another program", "RUNNING", "2026-01-01"],
     ]
     login = "flink.basic.auth.user.info=env:LOGIN"
     with gateway(lambda token: page(rows, None)) as scripted, session_with(scripted, login) as session:

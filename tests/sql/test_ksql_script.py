@@ -1,4 +1,4 @@
-"""Scripts are split into statements, and questions are told from KSQL."""
+"""Scripts are split into statements, which are classified as questions or KSQL."""
 
 from __future__ import annotations
 

@@ -405,8 +405,8 @@ def test_a_playbook_applies_statements_once_and_sees_the_queries(operator, tmp_p
     ]
     playbook = tmp_path / "views.yaml"
     playbook.write_text(json.dumps({"name": "views", "description": "Views.", "steps": steps}))
-    told = [operator.run("playbook", "run", str(playbook), "-y").out.splitlines()[-1] for _ in range(2)]
-    assert told == ["changed: true", "changed: false"]
+    printed = [operator.run("playbook", "run", str(playbook), "-y").out.splitlines()[-1] for _ in range(2)]
+    assert printed == ["changed: true", "changed: false"]
 
 
 # -- the engine flink, with a dictionary in place of Flink -------------------------------------------------------------
@@ -481,9 +481,9 @@ def test_a_repeated_statement_names_a_lost_job_and_another_engine(operator, jobs
         assert "does not run" not in operator.sql(f"{ORDERS}; {LARGE}; {insert}", "--engine", "flink").err
     jobs.clear()
     for statement, code in ((LARGE, 1), (insert, 1), (tolerant, 0)):
-        told = operator.sql(statement, "--engine", "flink", code=code).err
-        assert "does not run: Flink has no job" in told
-        assert "logctl query restart" in told
+        printed = operator.sql(statement, "--engine", "flink", code=code).err
+        assert "does not run: Flink has no job" in printed
+        assert "logctl query restart" in printed
         assert "on the engine flink, not logctl" in operator.sql(statement, code=code).err
     assert len(operator.definitions().queries) == 2
 

@@ -1,4 +1,4 @@
-"""What a Flink job must know of the cluster: how to connect, and how the records of a topic spell their fields."""
+"""The inputs of a Flink job: the connection to the cluster, and the spellings of a topic's field names."""
 
 from __future__ import annotations
 

@@ -132,7 +132,7 @@ def _transactional_ids(cluster: Cluster, states: tuple[str, ...], deadline: Dead
 
 
 def list_jobs(cluster: Cluster, deadline: Deadline, is_patient: bool = True) -> dict[str, FlinkJob]:
-    """The latest job of each of this cluster's queries that Flink knows, by query id. `is_patient`: a gateway that
+    """The latest job of each of this cluster's queries that Flink lists, by query id. `is_patient`: a gateway that
     responds gets the time that a cold JVM needs. Raises NoService."""
     with FlinkSession(gateway_of(cluster, deadline), {}, deadline) as session:
         if not is_patient:

@@ -1,4 +1,4 @@
-"""Whether the topics of a Flink job are still those that it started with. Flink knows topics only by name."""
+"""Whether the topics of a Flink job are still those that it started with. Flink uses no topic ids."""
 
 from __future__ import annotations
 

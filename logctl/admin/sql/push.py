@@ -166,7 +166,7 @@ class _PushRun:
         quiet = [partition for partition, (_, since_s) in self._moved.items() if now_s - since_s >= IDLE_AFTER_S]
         if not quiet:
             return []
-        # The caller may have been away for that long, so only the leaders know whether a partition is at its end.
+        # The caller may not have polled for that long, so the end offsets come from the leaders.
         held = ranges(self._session.cluster, quiet, False, Deadline(self._session.timeout_s))
         return [partition for partition in quiet if positions[partition] >= held[partition].end]
 

@@ -48,7 +48,7 @@ class RecordParts(NamedTuple):
 
 
 class MaskedChunk(NamedTuple):
-    """`key_ids`: with masks, a stand-in for each key that is equal where the keys are, and tells nothing else.
+    """`key_ids`: with masks, a stand-in for each key that is equal where the keys are, and hides their content.
     `schemas`: of the values that masks have turned into JSON."""
 
     chunk: RecordChunk

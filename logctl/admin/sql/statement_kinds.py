@@ -1,4 +1,4 @@
-"""What a front end needs to know of a statement before it is parsed. No heavy imports."""
+"""Classifies a statement for the front ends before it is parsed. No heavy imports."""
 
 from __future__ import annotations
 

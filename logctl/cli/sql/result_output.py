@@ -147,7 +147,7 @@ def _represent_number(dumper: Any, digits: _YamlNumber) -> Any:
 
 
 class CsvResultWriter(ResultWriter):
-    """NULL is an empty cell, and an empty text is `""`. Python's csv module cannot tell the two apart."""
+    """NULL is an empty cell, and an empty text is `""`. Python's csv module writes both alike."""
 
     def _write(self, rows: Rows) -> None:
         titles = [self._names] if self._layout.headers and not self._has_begun else []

@@ -6,7 +6,7 @@ A step commits twice: first its state, its checkpoint and its results on the loc
 checkpoint in one Kafka transaction. Kafka's checkpoint is the truth. It is stored as the metadata of the group's
 offsets: each partition has its own progress, and the first partition also has the fields of the whole query.
 
-Each checkpoint has a random token, and knows its predecessor's. Step numbers would not do: two instances can each take
+Each checkpoint has a random token, and holds its predecessor's. Step numbers would not do: two instances can each take
 a step 6, with different records.
 
     local token    = committed token    the state is current

@@ -79,5 +79,5 @@ def converted(expression: SqlExpression, new_type: str) -> SqlExpression:
 
 
 def _attempt(expression: SqlExpression) -> str:
-    """The struct tells a failure, for which `try` gives null, from a value that is null."""
+    """The struct distinguishes a failure, for which `try` gives null, from a value that is null."""
     return f"try({{'v': CAST(({expression.sql}) AS {expression.type})}})"

@@ -171,10 +171,10 @@ def _definitions(name: str, table: str, given: QuestionInput, used: set[str], co
 
 
 def _check_field(column: str, spellings: FieldSpellings) -> None:
-    """A field whose name SQL cannot tell from another has a numbered column, which is no field for Flink."""
+    """A field whose name is ambiguous in SQL has a numbered column, which is no field for Flink."""
     seen = spellings.seen(column)
     if len(seen) > 1 or (not seen and spellings.seen(re.sub(r"_\d+$", "", column))):
-        raise unsupported(f"the column {column}, whose field cannot be told from another by its name,")
+        raise unsupported(f"the column {column}, whose field has an ambiguous name,")
 
 
 def _with_lower_fields(type_: str) -> str:

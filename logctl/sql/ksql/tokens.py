@@ -216,7 +216,7 @@ class TokenCursor(Parser):
 
 
 def repeated_name(names: list[str]) -> str | None:
-    """DuckDB cannot tell apart names that differ only in case."""
+    """In DuckDB, names that differ only in case are equal."""
     seen = set()
     for name in names:
         if name.upper() in seen:

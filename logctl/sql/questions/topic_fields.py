@@ -153,7 +153,7 @@ class TopicFields:
         needed = [column for column in columns if self.needs_all or column.name.lower() in self.lower_names]
         needed_names = {name.lower() for column in needed for name in (column.field, column.name)} | self.lower_names
         remarks = [
-            f"field {column.field!r} is the column {column.name}, because SQL cannot tell its name from another"
+            f"field {column.field!r} is the column {column.name}, because its name is ambiguous in SQL"
             for column in columns
             if column.name != column.field and column.field.lower() in needed_names
         ]

@@ -130,7 +130,7 @@ class TopicRows:
         *,
         checks_names: bool = False,
     ) -> ConvertedChunk:
-        """`key_ids` tell keys apart where these are masked. `checks_names`: look for new fields in every record."""
+        """`key_ids` stand in for keys that are masked. `checks_names`: look for new fields in every record."""
         layout = self.layout
         documents, unreadable = chunk.values, dict[int, str]()
         if self.reads_fields or "_value" in layout.record_columns:
