@@ -429,15 +429,16 @@ class NodeProcess:
 
 
 def new_uuid() -> bytes:
-    """Sixteen random bytes in the form of a version 4 UUID, as Apache makes them."""
-    made = bytearray(os.urandom(16))
-    made[6] = made[6] & 0x0F | 0x40
-    made[8] = made[8] & 0x3F | 0x80
-    return bytes(made)
+    """A version 4 UUID. As in Apache Kafka its text never starts with a dash, which tools would take for an option."""
+    while True:
+        made = bytearray(os.urandom(16))
+        made[6] = made[6] & 0x0F | 0x40
+        made[8] = made[8] & 0x3F | 0x80
+        if not uuid_text(bytes(made)).startswith("-"):
+            return bytes(made)
 
 
 def new_cluster_id() -> str:
-    """The same as text, as a cluster is called."""
     return uuid_text(new_uuid())
 
 
