@@ -17,6 +17,11 @@ def request_timeout_ms(timeout_s: float) -> int:
     return max(1, min(int(timeout_s * 1000), 0x7FFFFFFF))
 
 
+def now_ms() -> int:
+    """The wall clock, for timestamps of records."""
+    return time.time_ns() // 1_000_000
+
+
 class Deadline:
     """A moment on the monotonic clock. What is left of it is handed down instead of a timeout per call. `whole`: the
     deadline of the work that this one is a part of."""

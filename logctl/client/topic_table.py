@@ -19,7 +19,7 @@ from typing import Final
 
 from logctl.client.configs import Entity, describe_settings
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
-from logctl.client.deadline import Backoff, Deadline
+from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.names import check_name
 from logctl.client.positions import END, Position, list_offsets, ranges
 from logctl.client.producer import ProduceOptions, Producer
@@ -211,7 +211,7 @@ class TableWriter:
         self._cluster = cluster
         self._topic = topic
         self._transactions = TransactionalProducer(
-            cluster, transactional_id, ProduceOptions(timeout_s=TIMEOUT_S), _now_ms, _TRANSACTION_TIMEOUT_MS
+            cluster, transactional_id, ProduceOptions(timeout_s=TIMEOUT_S), now_ms, _TRANSACTION_TIMEOUT_MS
         )
         self._transactions.init(deadline)
         self._producer = self._transactions.topic(topic, deadline)
@@ -258,11 +258,7 @@ def check_write_rights(cluster: Cluster, topic: str, transactional_id: str, dead
 def end_with_record(cluster: Cluster, topic: str, key: bytes, deadline: Deadline) -> None:
     """Write a tombstone outside a transaction, for readers of other programs that wait for a record at the last offset.
     A transaction leaves a marker there."""
-    producer = Producer(cluster, topic, ProduceOptions(timeout_s=deadline.left_s), _now_ms)
+    producer = Producer(cluster, topic, ProduceOptions(timeout_s=deadline.left_s), now_ms)
     producer.open(deadline)
     producer.add(NewRecord(key, None), 1, 0)
     producer.flush()
-
-
-def _now_ms() -> int:
-    return int(time.time() * 1000)

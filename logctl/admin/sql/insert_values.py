@@ -22,9 +22,9 @@ from logctl.admin.listings.cells import counted
 from logctl.admin.sql.definition_plans import PlannedStatement, relation_resource, relation_state
 from logctl.admin.sql.definition_rules import find_relation, label
 from logctl.admin.sql.definition_store import read_definitions
-from logctl.admin.sql.new_queries import existing_topic, now_ms, refuse_reserved_topic
+from logctl.admin.sql.new_queries import existing_topic, refuse_reserved_topic
 from logctl.admin.sql.registry_schemas import registry_schemas
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, OperationFailed, UsageError

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import secrets
-import time
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Literal
@@ -17,6 +16,7 @@ from logctl.admin.sql.masking import masking_rules
 from logctl.admin.sql.query_reads import START_SERVICE
 from logctl.admin.topics.service_topics import local_service_topics, service_content
 from logctl.client.coordinators import Coordinators
+from logctl.client.deadline import now_ms
 from logctl.client.names import unknown_topics
 from logctl.client.positions import ranges
 from logctl.errors import AccessDenied, Declined, UsageError
@@ -30,10 +30,6 @@ if TYPE_CHECKING:
 QueryStart = Literal["earliest", "latest", "committed"]
 _NAME_IN_ID_MAX: Final = 40
 _PATIENCE_S: Final = 5.0
-
-
-def now_ms() -> int:
-    return int(time.time() * 1000)
 
 
 def new_query_id(sink: SqlRelation, is_insert: bool) -> str:

@@ -11,6 +11,7 @@ from logctl.cli.apache.console_producer import produce_options
 from logctl.cli.apache.failures import ScriptFailure, sentence
 from logctl.cli.apache.options import Commands, GivenOptions, Misused
 from logctl.cli.apache.session import client_properties, connected
+from logctl.client.deadline import now_ms
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
@@ -107,13 +108,13 @@ def _measure(
     check_allowed(session, "record.perf", f"write records to topic {topic}")
 
     def plain(done: Any) -> Producer:
-        producer = Producer(session.cluster, topic, options, _now_ms, done)
+        producer = Producer(session.cluster, topic, options, now_ms, done)
         producer.open(session.deadline)
         return producer
 
     if wanted is None:
         return produce_load(plain, load, time.monotonic, lambda: False, show)
-    producer = TransactionalProducer(session.cluster, wanted.transactional_id, options, _now_ms, wanted.timeout_ms)
+    producer = TransactionalProducer(session.cluster, wanted.transactional_id, options, now_ms, wanted.timeout_ms)
     producer.init(session.deadline)
     with producer.aborting():
         return produce_load(
@@ -124,10 +125,6 @@ def _measure(
             show,
             TransactionCycle(producer, wanted.duration_ms / 1000),
         )
-
-
-def _now_ms() -> int:
-    return int(time.time() * 1000)
 
 
 def _load(given: GivenOptions) -> Load:

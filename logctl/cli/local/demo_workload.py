@@ -31,7 +31,7 @@ from logctl.admin.nodes.health import look, partition_counts
 from logctl.admin.runner import Answer, Origin, plan_change, run_health_checks
 from logctl.cli.local.demo_consumer import DemoConsumer, DemoGroup
 from logctl.cli.local.demo_records import ARCHIVE, PAYMENTS, TOPICS, DemoTopic, poison_payment
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.errors import LogctlError, OperationFailed
 
@@ -110,7 +110,7 @@ class DemoWorkload:
         while not self._stopped.wait(_TICK_S):
             wave = 1 + 0.5 * math.sin(time.monotonic() * 2 * math.pi / _WAVE_S)
             for line in range(round(topic.rate * wave * random.uniform(0.8, 1.2))):
-                producer.add(topic.parsed(next_number(), _now_ms()).record, line)
+                producer.add(topic.parsed(next_number(), now_ms()).record, line)
             _flush(producer)
 
     def _consume(self, group: DemoGroup, session: Session) -> None:
@@ -141,7 +141,7 @@ def _change(session: Session, noun: str, verb: str, **arguments: Any) -> None:
 
 
 def _producer(session: Session, topic: DemoTopic) -> Producer:
-    producer = Producer(session.cluster, topic.name, ProduceOptions(timeout_s=_PRODUCE_TIMEOUT_S), _now_ms)
+    producer = Producer(session.cluster, topic.name, ProduceOptions(timeout_s=_PRODUCE_TIMEOUT_S), now_ms)
     producer.open(session.renewed().deadline)
     return producer
 
@@ -155,17 +155,13 @@ def _flush(producer: Producer) -> None:
 
 def _write_history(producer: Producer, topic: DemoTopic) -> None:
     """As if the topic had been written at its rate until now; the archive got a record an hour."""
-    interval_ms, now_ms = 1000 / topic.rate if topic.rate else 3_600_000, _now_ms()
+    interval_ms, end_ms = 1000 / topic.rate if topic.rate else 3_600_000, now_ms()
     for number in range(topic.history):
-        producer.add(topic.parsed(number, now_ms - int((topic.history - number) * interval_ms)).record, number)
+        producer.add(topic.parsed(number, end_ms - int((topic.history - number) * interval_ms)).record, number)
     _flush(producer)
 
 
 def _write_poison(session: Session) -> None:
     producer = _producer(session, PAYMENTS)
-    producer.add(poison_payment(_now_ms() - _POISON_DELAY_MS).record, 0)
+    producer.add(poison_payment(now_ms() - _POISON_DELAY_MS).record, 0)
     _flush(producer)
-
-
-def _now_ms() -> int:
-    return int(time.time() * 1000)

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from logctl.client.coordinators import Coordinators, GroupMetadata, GroupResult, worst_code
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.producer import ProduceOptions
 from logctl.client.routing import Cluster, refusal
@@ -40,10 +39,6 @@ RENEWAL_INTERVAL_S: Final = 30.0
 """Half of the shortest offsets.retention.minutes."""
 _MAX_TRANSACTION_MS: Final = 15 * 60_000
 """The default of transaction.max.timeout.ms."""
-
-
-def now_ms() -> int:
-    return int(time.time() * 1000)
 
 
 def input_partitions(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> list[TopicPartition]:
