@@ -22,7 +22,7 @@ SHARED = {"logctl", "logctl.errors", "logctl.extras", "logctl.files", "logctl.fo
 SHARED |= {"logctl.jvm"}
 SECRETS = {"logctl.security.secret_sources", "logctl.security.secrets"}
 UNITS = {"logctl.amounts", "logctl.durations"}
-CLIENT_LIBRARIES = {"logctl.client", "logctl.schemas", "logctl.sql", "logctl.wire", "logctl.security"}
+CLIENT_LIBRARIES = {"logctl.client", "logctl.mirror", "logctl.schemas", "logctl.sql", "logctl.wire", "logctl.security"}
 
 # A module belongs to the longest matching package. It may import that package and the listed ones, with subpackages.
 ARROWS = {
@@ -78,9 +78,14 @@ ARROWS = {
     "logctl.client": {"logctl", "logctl.wire", "logctl.security", "logctl.errors", *UNITS},
     "logctl.schemas": {"logctl.errors", "logctl.extras"},
     "logctl.sql": {"logctl.client.partitioner", "logctl.wire", "logctl.errors", "logctl.extras", *UNITS},
+    "logctl.mirror": {"logctl.client", "logctl.wire", "logctl.errors", *UNITS},
     "logctl.services": {*CLIENT_LIBRARIES, *SHARED, *UNITS},
     "logctl.admin": {*CLIENT_LIBRARIES, *SHARED, *UNITS},
-    "logctl.cli": {"logctl.admin", "logctl.services", "logctl.client", "logctl.sql", "logctl.tui", *SHARED, *UNITS},
+    "logctl.cli": {
+        *("logctl.admin", "logctl.client", "logctl.mirror", "logctl.services", "logctl.sql", "logctl.tui"),
+        *SHARED,
+        *UNITS,
+    },
     "logctl.tui": {"logctl.admin", "logctl.client", "logctl.errors", *SECRETS, *UNITS},
     # An embedded node starts the engine, and resets it between tests over the protocol.
     "logctl.embedded": {"logctl.engine", "logctl.admin", "logctl.client", "logctl.services", "logctl.wire", *SHARED},
@@ -103,6 +108,7 @@ FOLDERS = {
         "contexts": "listings",
         "groups": "changes contexts listings records transactions",
         "listings": "",
+        "mirrors": "",
         "moves": "balance changes configs contexts listings topics",
         "nodes": "balance changes configs contexts groups listings moves topics transactions",
         "playbooks": "catalogue changes configs contexts listings nodes remote sql topics",
@@ -123,6 +129,7 @@ FOLDERS = {
         "config": "shell",
         "connect": "local service shell",
         "group": "shell",
+        "mirror": "",
         "local": "service shell",
         "node": "local shell",
         "record": "shell",

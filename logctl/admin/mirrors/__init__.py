@@ -1,0 +1,1 @@
+"""The reads and changes of mirrors: status, verification and failover."""

@@ -1,0 +1,1 @@
+"""The commands of `logctl mirror` that only the shell has."""

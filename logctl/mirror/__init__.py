@@ -1,0 +1,1 @@
+"""What the mirror service and the administration suite share: names, stored records and offset translation."""

@@ -1,0 +1,61 @@
+"""How far a partition has been copied, and why its copy has stopped."""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import NamedTuple
+
+
+class OffsetRun(NamedTuple):
+    """Records with consecutive offsets on both clusters."""
+
+    source_offset: int
+    target_offset: int
+    length: int
+
+
+class CopyPosition(NamedTuple):
+    """Every committed source record below `source_offset` is on the target, below `target_offset`.
+
+    `source_epoch` is the leader epoch of the last batch read, and `timestamp_ms` the highest timestamp of the last
+    batch copied; both are -1 before the first batch. `updated_ms` is the time of the commit. `skipped` counts the
+    source offsets that an operator has given up with `mirror resume`.
+    """
+
+    source_topic_id: bytes
+    target_topic_id: bytes
+    source_offset: int
+    target_offset: int
+    source_epoch: int = -1
+    timestamp_ms: int = -1
+    updated_ms: int = -1
+    skipped: int = 0
+
+
+class StopCause(Enum):
+    RECORDS_EXPIRED = "records_expired"
+    TOMBSTONES_EXPIRED = "tombstones_expired"
+    SOURCE_RECREATED = "source_recreated"
+    SOURCE_TRUNCATED = "source_truncated"
+    SOURCE_DELETED = "source_deleted"
+    SOURCE_DAMAGED = "source_damaged"
+    RECORD_TOO_LARGE = "record_too_large"
+    RECORD_REFUSED = "record_refused"
+    FOREIGN_RECORDS = "foreign_records"
+    TARGET_RECREATED = "target_recreated"
+    TARGET_TRUNCATED = "target_truncated"
+    TARGET_UNSUITABLE = "target_unsuitable"
+    NOT_AUTHORIZED = "not_authorized"
+
+
+class PartitionStop(NamedTuple):
+    """`problem` says what happened, and `advice` how to go on.
+
+    `resumed` is the position from which copying continues if the operator accepts the loss with `mirror resume`. It is
+    None if only removing the cause helps.
+    """
+
+    cause: StopCause
+    problem: str
+    advice: str
+    resumed: CopyPosition | None = None
