@@ -25,6 +25,7 @@ from logctl.admin.sql.new_queries import QueryStart
 from logctl.admin.sql.query_positions import committed_offsets
 from logctl.admin.topics.changes import DeleteTopics
 from logctl.admin.wording import listed
+from logctl.client.deadline import now_ms
 from logctl.errors import OperationFailed, UsageError
 from logctl.sql.continuous.plan import SqlRelation
 from logctl.sql.definitions import QUERY_PREFIX, RELATION_PREFIX, QueryDefinition, SqlDefinitions
@@ -182,7 +183,7 @@ class RestartQuery(NamedTuple):
             topic_ids=new_queries.topic_ids(topics),
             is_paused=False,
             flink_job_id=None,
-            created_ms=new_queries.now_ms(),
+            created_ms=now_ms(),
         )
         edit = DefinitionEdit(new_queries=(new,), terminated_queries=(old.id,))
         apply_edit(deepcopy(definitions), edit)
@@ -201,7 +202,7 @@ class RestartQuery(NamedTuple):
                 )
             return
         status = read_statuses(session.cluster, session.deadline).get(query.id)
-        if status and not status.is_stale(new_queries.now_ms()) and status.state not in ("failed", "paused"):
+        if status and not status.is_stale(now_ms()) and status.state not in ("failed", "paused"):
             raise OperationFailed(
                 f"query {query.id} is {status.state}, and only a query that has stopped can be restarted",
                 f"run `logctl query pause {query.id}`, and wait until `logctl query list` shows it as paused",

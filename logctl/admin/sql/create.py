@@ -21,6 +21,7 @@ from logctl.admin.sql.definition_store import read_definitions
 from logctl.admin.sql.query_reads import UNASSIGNED, query_conditions
 from logctl.admin.sql.registry_schemas import registry_schemas
 from logctl.admin.topics.changes import CreateTopic
+from logctl.client.deadline import now_ms
 from logctl.client.names import check_name
 from logctl.client.positions import ranges
 from logctl.errors import OperationFailed, UsageError
@@ -266,7 +267,7 @@ class _DefinitionDraft:
             new_queries.start_offsets(session, plan.inputs, topics, from_end=from_end),
             new_queries.topic_ids(topics),
             cast(QueryEngine, entry.options.engine),
-            created_ms=new_queries.now_ms(),
+            created_ms=now_ms(),
         )
         if query.engine == "flink":
             observe_jobs(session.cluster, (), session.deadline)  # raises before any change if no gateway answers
