@@ -1,4 +1,4 @@
-"""Kafka Streams, Connect with its file connector, and quixstreams, fetched on first use.
+"""Kafka Streams, Connect with its file connector, MirrorMaker 2 and quixstreams, fetched on first use.
 
     PYTHONPATH=tests python tests/support/stream_libraries.py      fetches them ahead of the tests
 """
@@ -37,6 +37,12 @@ def streams_jars() -> list[Path]:
 def connect_jars() -> list[Path]:
     artifacts = (f"org.apache.kafka:{name}:{CONNECT}" for name in ("connect-runtime", "connect-file"))
     return _jars("connect", *artifacts, f"org.apache.logging.log4j:log4j-slf4j-impl:{LOG4J}")
+
+
+def mirror_maker_jars() -> list[Path]:
+    """MirrorMaker 2 with its client library and the Connect runtime."""
+    artifacts = (f"org.apache.kafka:{name}:{CONNECT}" for name in ("connect-runtime", "connect-mirror"))
+    return _jars("mirror-maker", *artifacts, f"org.apache.logging.log4j:log4j-slf4j-impl:{LOG4J}")
 
 
 def quixstreams_python() -> Path:
@@ -87,4 +93,5 @@ def _run(*command: str) -> None:
 if __name__ == "__main__":
     streams_jars()
     connect_jars()
+    mirror_maker_jars()
     quixstreams_python()
