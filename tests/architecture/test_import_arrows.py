@@ -99,7 +99,7 @@ FOLDERS = {
         "balance": "",
         "catalogue": (
             "access causes changes configs connectors contexts groups listings moves nodes records remote schemas "
-            "sql state streams topics transactions"
+            "mirrors sql state streams topics transactions"
         ),
         "causes": "changes configs connectors contexts groups listings nodes records schemas sql topics transactions",
         "changes": "contexts listings",
@@ -108,7 +108,7 @@ FOLDERS = {
         "contexts": "listings",
         "groups": "changes contexts listings records transactions",
         "listings": "",
-        "mirrors": "",
+        "mirrors": "access changes configs contexts groups listings records schemas topics transactions",
         "moves": "balance changes configs contexts listings topics",
         "nodes": "balance changes configs contexts groups listings moves topics transactions",
         "playbooks": "catalogue changes configs contexts listings nodes remote sql topics",

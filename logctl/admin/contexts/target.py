@@ -42,6 +42,14 @@ class ClusterTarget(NamedTuple):
     flink: str | None = None
 
 
+def named_cluster(word: str) -> ClusterTarget:
+    """The cluster of an option such as --from: addresses if the word has a colon, and otherwise a context. Raises
+    UsageError."""
+    if not word.strip():
+        raise UsageError("the name of the cluster is empty", "give the name of a context, or HOST:PORT")
+    return ClusterTarget(bootstrap=word) if ":" in word else ClusterTarget(context=word)
+
+
 class Approach(NamedTuple):
     """Where to begin, how to enter, and the context in force. `protocol`: as security.protocol names it."""
 

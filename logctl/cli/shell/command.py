@@ -284,6 +284,8 @@ def with_flags(
         offered = [flag for flag, users in _SERVICE_USERS.items() if name in users or noun in users]
         is_service = "systemd_unit" in flags  # the SQL service runs no query of Flink
         flags = flags | {flag: _SERVICE_FLAGS[flag] for flag in offered if flag != "flink_url" or not is_service}
+        if name.startswith("mirror "):
+            flags = {"mirror_target": (options.MirrorTarget, None), **flags}
     own = list(inspect.signature(command).parameters.values())[1:]
     # Typer asks for evaluated annotations; those of the session and of the answer exist for type checkers alone.
     annotations = {
@@ -316,6 +318,8 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
 
     from logctl.admin.contexts.session import ClusterTarget
 
+    if common.get("mirror_target") is not None:
+        common = _with_mirror_target(common)
     bootstrap = common["bootstrap"]
     if data is not None and not (bootstrap or common["context"] or common["command_config"] or common["properties"]):
         from logctl.local.local_nodes import addresses_in
@@ -333,6 +337,19 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
         common["broker_optional"],
         flink=common.get("flink_url"),
     )
+
+
+def _with_mirror_target(common: dict[str, Any]) -> dict[str, Any]:
+    """--to takes precedence over the environment, and is refused beside -b or -C."""
+    import os
+
+    from logctl.admin.contexts.target import named_cluster
+
+    for name, flag, variable in (("bootstrap", "-b", "LOGCTL_BOOTSTRAP_SERVER"), ("context", "-C", "LOGCTL_CONTEXT")):
+        if common[name] and common[name] != os.environ.get(variable):
+            raise UsageError(f"--to and {flag} both name the target cluster", "give only one of these options")
+    named = named_cluster(common["mirror_target"])
+    return common | {"bootstrap": named.bootstrap, "context": named.context}
 
 
 def _layout(common: dict[str, Any]) -> Layout:

@@ -24,6 +24,12 @@ ContextName = Annotated[
         "-C", "--context", metavar="NAME", envvar="LOGCTL_CONTEXT", help="Context to use; see `logctl context list`."
     ),
 ]
+MirrorTarget = Annotated[
+    str | None,
+    typer.Option(
+        "--to", metavar="CLUSTER", help="The mirror's target cluster: a context, or HOST:PORT,... Replaces -C and -b."
+    ),
+]
 CommandConfig = Annotated[
     str | None,
     typer.Option("--command-config", metavar="FILE", help="File of client properties, as for Apache Kafka's tools."),

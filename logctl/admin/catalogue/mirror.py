@@ -1,0 +1,162 @@
+"""Copy a cluster to another cluster, and move its consumer groups there."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated
+
+from logctl.admin.catalogue.read_registry import Repeat, RowsFact, read
+from logctl.admin.changes.arguments import Argument
+from logctl.admin.changes.registry import change
+from logctl.admin.changes.risk import Risk
+from logctl.admin.listings.listing import View
+from logctl.admin.mirrors.listing import (
+    MIRROR_GROUPS,
+    MIRROR_STATUS,
+    MIRRORS,
+    TRANSLATED_OFFSETS,
+    ListedMirror,
+    ListedMirrorTopic,
+)
+
+if TYPE_CHECKING:
+    from logctl.admin.changes.operation import Unresolved
+    from logctl.admin.contexts.session import Session
+
+_Mirror = Annotated[str | None, Argument("The name of the mirror. Default: the cluster's only mirror.", "MIRROR")]
+_MirrorOption = Annotated[
+    str | None, Argument("The name of the mirror. Default: the cluster's only mirror.", "NAME", option="--mirror")
+]
+_Source = Annotated[
+    str | None,
+    Argument(
+        "The source cluster: a context, or HOST:PORT,... Default: the --from of `mirror run`.", "CLUSTER", "--from"
+    ),
+]
+_Topics = Annotated[
+    tuple[str, ...], Argument("Only source topics that match this shell pattern.", "PATTERN", option="--topic")
+]
+_Groups = Annotated[tuple[str, ...], Argument("Only groups that match this shell pattern.", "PATTERN", "--group")]
+
+
+# -- reads -------------------------------------------------------------------------------------------------------------
+
+
+@read(MIRRORS, example="--to new", watch=Repeat(), fact=RowsFact("mirrors", ListedMirror, reserved=False))
+def list_(session: Session) -> View:
+    """List the mirrors that copy to a cluster, with the figures that their instances last reported."""
+    from logctl.admin.mirrors.status import list_mirrors
+
+    return list_mirrors(session)
+
+
+@read(
+    MIRROR_STATUS,
+    example="--to new\nold --to new --partitions --topic orders",
+    watch=Repeat(),
+    fact=RowsFact("mirrored_topics", ListedMirrorTopic, reserved=False),
+)
+def status(
+    session: Session,
+    mirror: Annotated[str | None, Argument("The name of the mirror. Default: all mirrors.", "MIRROR")] = None,
+    *,
+    source: _Source = None,
+    topics: _Topics = (),
+    partitions: Annotated[bool, Argument("Show a row for each partition.")] = False,
+    source_lost: Annotated[bool, Argument("Do not connect to the source; show the last reported figures.")] = False,
+) -> View:
+    """Show how far each topic is behind its source, what a failover would lose now, and why a partition has stopped.
+
+    BEHIND counts the records that exist only on the source, without transaction markers and aborted records. '<=' marks
+    an upper limit. If the source cannot be reached, the figures are those that the mirror last reported, and AGE is
+    their age. Exits with code 1 if a partition has stopped.
+    """
+    from logctl.admin.mirrors.status import mirror_status
+
+    return mirror_status(session, mirror, source, topics, by_partition=partitions, is_source_lost=source_lost)
+
+
+@read(MIRROR_GROUPS, example="--to new\n--to new --group billing --source-lost", watch=Repeat())
+def groups(
+    session: Session,
+    mirror: _Mirror = None,
+    *,
+    source: _Source = None,
+    groups: _Groups = (),
+    source_lost: Annotated[bool, Argument("Do not connect to the source; use the last offsets read there.")] = False,
+) -> View:
+    """Show each consumer group's offsets on the source, their translation, and its offsets on the target."""
+    from logctl.admin.mirrors.groups import mirror_groups
+
+    return mirror_groups(session, mirror, source, groups, is_source_lost=source_lost)
+
+
+@read(TRANSLATED_OFFSETS, example="orders:0=1500 orders:1=1380 --to new")
+def translate(
+    session: Session,
+    offsets: Annotated[tuple[str, ...], Argument("Offsets on the source.", "TOPIC:PARTITION=OFFSET")],
+    *,
+    mirror: _MirrorOption = None,
+) -> View:
+    """Translate offsets of the source to offsets of the target, for consumers that store offsets outside Kafka.
+
+    The result is the offset of the first copied record at or after the given offset. The source is not needed. Exits
+    with code 1 if an offset has no exact translation.
+    """
+    from logctl.admin.mirrors.translate import translate_offsets
+
+    return translate_offsets(session, mirror, offsets)
+
+
+# -- changes -----------------------------------------------------------------------------------------------------------
+
+
+@change(risk=Risk.DESTRUCTIVE, example={"mirror": "old"})
+def failover(
+    mirror: _Mirror = None,
+    *,
+    source: _Source = None,
+    source_lost: Annotated[
+        bool, Argument("Fail over without the source, and give up the records that have not been copied.")
+    ] = False,
+) -> Unresolved:
+    """Stop a mirror for good, and move the consumer groups to the target.
+
+    Stop the source's producers and consumers first. The command waits until every record has been copied, stops the
+    mirror, commits each group's translated offsets, and applies the settings and ACLs that were held back. With
+    --source-lost it does not wait, and reports for each group which records may be read again or are lost.
+    """
+    from logctl.admin.mirrors.failover import FailOverMirror
+
+    return FailOverMirror(mirror, source, source_lost)
+
+
+@change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})
+def resume(
+    topics: Annotated[
+        tuple[str, ...], Argument("Source topics, or some of their partitions: orders:0,3.", "TOPIC[:PARTITIONS]")
+    ],
+    *,
+    mirror: _MirrorOption = None,
+) -> Unresolved:
+    """Continue copying stopped partitions, and accept the loss or the mixed data that the preview names.
+
+    A stop whose cause can be removed, such as a missing permission, ends by itself and needs no command.
+    """
+    from logctl.admin.mirrors.resume import ResumeMirror
+
+    return ResumeMirror(topics, mirror)
+
+
+@change(risk=Risk.DESTRUCTIVE, example={"mirror": "old"})
+def delete(
+    mirror: Annotated[str, Argument("The name of the mirror.", "MIRROR")],
+    *,
+    if_exists: Annotated[bool, Argument("Accept a mirror that does not exist.")] = False,
+) -> Unresolved:
+    """Delete a mirror's definition, positions and offset map. The copied topics and the groups' offsets remain.
+
+    Stop the mirror's instances first. Afterwards its offsets cannot be translated, and it cannot be reversed.
+    """
+    from logctl.admin.mirrors.delete import DeleteMirror
+
+    return DeleteMirror(mirror, if_exists)
