@@ -13,7 +13,7 @@ complete: if a later write succeeds, no other writer has written in between. No 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -52,7 +52,7 @@ class TableOutdated(OperationFailed):
     """The reader may have missed changes, and must load the table again."""
 
 
-def create_table(cluster: Cluster, topic: str, deadline: Deadline) -> bool:
+def create_table(cluster: Cluster, topic: str, deadline: Deadline, settings: Mapping[str, str] | None = None) -> bool:
     """Create the topic unless it exists, with a replica on up to three brokers. Returns whether it was created."""
     from logctl.wire.messages.create_topics import CreatableTopic, CreatableTopicConfig, CreateTopicsRequest
 
@@ -60,7 +60,7 @@ def create_table(cluster: Cluster, topic: str, deadline: Deadline) -> bool:
     metadata = cluster.refresh(deadline, (topic,))
     if metadata.topics[0].error_code != errors.UNKNOWN_TOPIC_OR_PARTITION:
         return False
-    configs = {"cleanup.policy": "compact", "unclean.leader.election.enable": "false"}
+    configs = {"cleanup.policy": "compact", "unclean.leader.election.enable": "false", **(settings or {})}
     replicas = min(_REPLICAS, len(metadata.brokers))
     wanted = CreatableTopic(topic, 1, replicas, [], [CreatableTopicConfig(*pair) for pair in configs.items()])
     request = CreateTopicsRequest(topics=[wanted], timeout_ms=deadline.left_ms)

@@ -1,0 +1,57 @@
+"""The JSON of the values in a mirror's control topic."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any, Final
+
+from logctl.errors import OperationFailed
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+
+VERSION: Final = 1
+_TOPIC_IDS: Final = ("source_topic_id", "target_topic_id")
+
+ControlEntry = tuple[str, bytes | None]
+"""A key and its value; None deletes the key."""
+
+
+def encode(fields: Mapping[str, Any]) -> bytes:
+    return json.dumps({"version": VERSION, **fields}, separators=(",", ":")).encode()
+
+
+def decode(value: bytes) -> dict[str, Any]:
+    """Call it within `reading`."""
+    fields: dict[str, Any] = json.loads(value)
+    if fields["version"] > VERSION:
+        raise ValueError(f"it has version {fields['version']}, and this logctl reads version {VERSION}")
+    return fields
+
+
+@contextmanager
+def reading(mirror: str, kind: str) -> Iterator[None]:
+    """Turns the errors of a malformed record into OperationFailed."""
+    try:
+        yield
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
+        reason = f"it lacks the field {error}" if isinstance(error, KeyError) else error
+        raise OperationFailed(
+            f"cannot read the {kind} record of mirror {mirror}: {reason}",
+            "use the version of logctl that runs the mirror, or a later one",
+        ) from None
+
+
+def stop_to_json(stop: PartitionStop) -> dict[str, Any]:
+    resumed = None
+    if stop.resumed is not None:
+        resumed = stop.resumed._asdict() | {field: getattr(stop.resumed, field).hex() for field in _TOPIC_IDS}
+    return stop._asdict() | {"cause": stop.cause.value, "resumed": resumed}
+
+
+def stop_from_json(fields: Mapping[str, Any]) -> PartitionStop:
+    resumed = None
+    if (stored := fields["resumed"]) is not None:
+        known: dict[str, Any] = {field: stored[field] for field in CopyPosition._fields if field in stored}
+        resumed = CopyPosition(**known | {field: bytes.fromhex(stored[field]) for field in _TOPIC_IDS})
+    return PartitionStop(StopCause(fields["cause"]), fields["problem"], fields["advice"], resumed)
