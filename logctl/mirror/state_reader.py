@@ -1,0 +1,143 @@
+"""Reads the positions topic and the offsets topic of a mirror: the newest value of each key, or a record by offset."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from logctl.client.aborted import batches_read
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.positions import ranges
+from logctl.client.routing import Cluster, leaderless, refusal
+from logctl.errors import LogctlError, OperationFailed, Unreachable
+from logctl.wire import errors
+from logctl.wire.errors import WireError
+from logctl.wire.primitives import ZERO_UUID
+from logctl.wire.records import Record, iter_records, read_header
+
+_FETCH_BYTES: Final = 1 << 20
+_WAIT_MS: Final = 100
+_REQUEST_S: Final = 10.0
+
+
+class UnreadableMirrorState(OperationFailed):
+    """A state topic has a record that this version cannot read, or lacks a record."""
+
+    def __init__(self, topic: str, problem: str) -> None:
+        super().__init__(
+            f"cannot read the mirror's state in topic {topic}: {problem}",
+            "if a newer logctl wrote the topic, use that version; otherwise remove the state with "
+            "`logctl mirror delete` and copy into empty topics",
+        )
+
+
+class NewestValues:
+    """The newest committed value of each key of a compacted topic with one partition."""
+
+    def __init__(self, cluster: Cluster, topic: str) -> None:
+        self.topic = topic
+        self.values: dict[bytes, bytes] = {}
+        self._cluster = cluster
+        self._topic_id: bytes | None = None
+        self._position = 0
+
+    def catch_up(self, deadline: Deadline, patience_s: float | None) -> None:
+        """Read to the high watermark. Open transactions are awaited for `patience_s` and then left out; with None they
+        are awaited until the deadline, which raises. Progress renews no deadline.
+
+        Reading ends only at the last stable offset of the latest response: compaction may replace a record by a later
+        record at any time, so stopping at an earlier offset could miss a key."""
+        end: int | None = None
+        patience: Deadline | None = None
+        while True:
+            answer = _fetch(self._cluster, self.topic, self._position, True, _WAIT_MS if patience else 0, deadline)
+            topic_id = self._cluster.topic_ids.get(self.topic)
+            if answer.error_code or self._topic_id not in (None, topic_id):
+                first = ranges(self._cluster, [(self.topic, 0)], False, deadline)[self.topic, 0].first
+                self.values, self._position, self._topic_id, end = {}, first, topic_id, None
+                continue
+            self._topic_id = topic_id
+            end = answer.high_watermark if end is None else end
+            self._absorb(answer)
+            if self._position >= answer.last_stable_offset:
+                patience = patience or (deadline if patience_s is None else deadline.at_most(patience_s))
+                if self._position >= end or (patience_s is not None and patience.expired):
+                    return
+            if deadline.expired:
+                raise OperationFailed(
+                    f"topic {self.topic} was not read to its end {deadline.limit}",
+                    "an open transaction may be the cause; see `logctl transaction list`",
+                )
+
+    def _absorb(self, answer: Any) -> None:
+        if not answer.records:
+            self._position = max(self._position, answer.last_stable_offset)
+        for record, following in _records(self.topic, answer):
+            if record is not None and record.key is not None and record.offset >= self._position:
+                if record.value is None:
+                    self.values.pop(record.key, None)
+                else:
+                    self.values[record.key] = record.value
+            self._position = max(self._position, following)
+
+
+def records_at(cluster: Cluster, topic: str, offset: int, deadline: Deadline) -> list[Record]:
+    """The records of the first batch that ends at or after `offset`, whatever the outcome of its transaction."""
+    answer = _fetch(cluster, topic, offset, False, 0, deadline, max_bytes=1)
+    return [record for record, _ in _records(topic, answer) if record is not None]
+
+
+def _records(topic: str, answer: Any) -> Iterator[tuple[Record | None, int]]:
+    """Each record and the offset behind it, and None with the offset behind each batch."""
+    try:
+        for batch, header, is_read in batches_read(answer, read_header):
+            if is_read:
+                yield from ((record, record.offset + 1) for record in iter_records(batch))
+            yield None, header.last_offset + 1
+    except WireError as error:
+        raise UnreadableMirrorState(topic, f"a batch is damaged ({error})") from error
+
+
+def _fetch(
+    cluster: Cluster,
+    topic: str,
+    offset: int,
+    committed: bool,
+    wait_ms: int,
+    deadline: Deadline,
+    max_bytes: int = _FETCH_BYTES,
+) -> Any:
+    """The leader's response for partition 0. The only error code that it may have is OFFSET_OUT_OF_RANGE."""
+    from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
+
+    backoff, is_stale = Backoff(), (topic, 0) not in cluster.leaders
+    while True:
+        if is_stale:
+            code = cluster.refresh(deadline, (topic,)).topics[0].error_code
+            if code not in (errors.NONE, errors.LEADER_NOT_AVAILABLE):
+                raise refusal(f"topic {topic}", code)
+        [node] = cluster.by_leader([(topic, 0)])
+        wanted = FetchPartition(partition=0, fetch_offset=offset, partition_max_bytes=max_bytes)
+        topics = [FetchTopic(topic=topic, topic_id=cluster.topic_ids.get(topic, ZERO_UUID), partitions=[wanted])]
+        request = FetchRequest(
+            max_wait_ms=wait_ms, min_bytes=1, max_bytes=max_bytes, isolation_level=int(committed), topics=topics
+        )
+        failure: LogctlError = leaderless([(topic, 0)])
+        try:
+            if node >= 0:
+                response = cluster.client.ask(cluster.address(node), request, deadline.at_most(_REQUEST_S))
+                answers = [answer for found in response.responses for answer in found.partitions]
+                # A quota withholds the records, and the response has no partition or an empty one.
+                is_withheld = not answers or (response.throttle_time_ms and not answers[0].records)
+                code = response.error_code or (errors.REQUEST_TIMED_OUT if is_withheld else answers[0].error_code)
+                if code in (errors.NONE, errors.OFFSET_OUT_OF_RANGE):
+                    return answers[0]
+                failure = refusal(f"topic {topic}", code)
+                if not errors.describe(code).retriable:
+                    raise failure
+        except Unreachable as error:
+            failure = error
+        backoff.pause(deadline)
+        if deadline.expired:
+            raise failure
+        is_stale = True
