@@ -1,0 +1,54 @@
+"""Which topics of the source a mirror copies, as far as their names decide."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from fnmatch import fnmatchcase
+from typing import Final
+
+from logctl.client.names import legal
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.names import HEARTBEATS_TOPIC, mirror_of_topic
+
+_BROKER_TOPICS: Final = ("__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata")
+_MIRROR_MAKER_TOPIC: Final = re.compile(rf"(.*\.)?(mm2-.*\.internal|checkpoints\.internal|{HEARTBEATS_TOPIC})")
+_SERVICE_TOPIC: Final = re.compile(
+    r"__.*|_schemas|_logctl_.*|_confluent.*|_redpanda.*|(.*[-_.])?connect([-_.].*)?[-_.](config|offset|status)(s|es)?"
+)
+
+
+def matches(name: str, patterns: Iterable[str]) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in patterns)
+
+
+def is_requested(definition: MirrorDefinition, topic: str) -> bool:
+    """Whether the patterns select the topic. `skip_reason` may still leave the topic out."""
+    return matches(topic, definition.topics) and not matches(topic, definition.excluded_topics)
+
+
+def is_never_copied(topic: str) -> bool:
+    """The records of these topics hold offsets or producer ids that are valid on one cluster only."""
+    return topic in _BROKER_TOPICS or mirror_of_topic(topic) is not None
+
+
+def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
+    """Why a requested topic is left out. The topic of a service is copied if the definition has its exact name."""
+    if is_never_copied(topic):
+        return "internal topic"
+    if definition.has_prefix and f".{definition.target_alias}." in f".{topic}":
+        return f"the name marks a copy from {definition.target_alias}; copying it back would be a loop"
+    if topic not in definition.topics:
+        if _MIRROR_MAKER_TOPIC.fullmatch(topic):
+            return "heartbeats, checkpoints or state of a mirror; give the exact name with --topic to copy it"
+        if _SERVICE_TOPIC.fullmatch(topic):
+            return "state of a service; give the exact name with --topic to copy it"
+    return None
+
+
+def is_selected(definition: MirrorDefinition, topic: str) -> bool:
+    return is_requested(definition, topic) and skip_reason(definition, topic) is None
+
+
+def has_legal_target_name(definition: MirrorDefinition, topic: str) -> bool:
+    return legal(definition.target_topic(topic))

@@ -1,0 +1,126 @@
+"""Which settings a copy takes from its source topic. Pure.
+
+The effective values follow, not only the overrides: a shorter default retention on the target would delete copies.
+Settings that would refuse or restamp copied records are held back until failover.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from decimal import Decimal, InvalidOperation
+from typing import Final, NamedTuple
+
+from logctl.client.configs import OF_A_MOVE
+
+MAX_BATCH_BYTES: Final = "max.message.bytes"
+_POLICY: Final = "cleanup.policy"
+_TIMESTAMP_TYPE: Final = "message.timestamp.type"
+_TIMESTAMP_DIFFERENCE: Final = "message.timestamp.difference.max.ms"
+_TIMESTAMP_LIMITS: Final = ("message.timestamp.before.max.ms", "message.timestamp.after.max.ms")
+_UNLIMITED: Final = str(2**63 - 1)
+WHILE_MIRRORED: Final = {
+    _TIMESTAMP_TYPE: "CreateTime",
+    **dict.fromkeys((_TIMESTAMP_DIFFERENCE, *_TIMESTAMP_LIMITS), _UNLIMITED),
+}
+_OF_BROKERS: Final = (
+    *OF_A_MOVE,
+    *("min.insync.replicas", "unclean.leader.election.enable", "message.format.version", "message.downconversion."),
+    *("flush.", "preallocate", "file.delete.delay.ms", "write.caching", "internal."),
+    *("remote.", "local.retention.", "retention.local.", "initial.retention.local.", "confluent.", "redpanda."),
+)
+"""Names, and beginnings of names."""
+
+
+class TopicSettings(NamedTuple):
+    """The effective values of a topic, and the names that are set on the topic itself."""
+
+    values: Mapping[str, str]
+    overrides: Collection[str] = ()
+    read_only: Collection[str] = ()
+
+
+class SettingsPlan(NamedTuple):
+    """`changes` are set now and `held_back` at failover. `left_out` has the reason for each name."""
+
+    changes: dict[str, str]
+    held_back: dict[str, str]
+    left_out: dict[str, str]
+
+
+def plan_settings(source: TopicSettings, target: TopicSettings, *, is_new: bool) -> SettingsPlan:
+    """For a new topic, `target` has the defaults of the target cluster."""
+    plan = SettingsPlan({}, {}, {})
+    for name, value in sorted(source.values.items()):
+        present = target.values.get(name)
+        is_equal = present is not None and same_value(value, present)
+        if name in WHILE_MIRRORED and present is not None:
+            continue
+        if name.startswith(_OF_BROKERS):
+            if name in source.overrides and not is_equal:
+                plan.left_out[name] = "depends on the brokers of a cluster"
+        elif present is None or name in target.read_only:
+            if name in source.overrides and not is_equal and name != _TIMESTAMP_DIFFERENCE:
+                plan.left_out[name] = "unknown on the target" if present is None else "read-only on the target"
+        elif name == MAX_BATCH_BYTES and not is_new and _number(present) > _number(value):
+            plan.left_out[name] = f"the target's higher limit of {present} stays"
+        elif not is_equal or (is_new and name in source.overrides):
+            plan.changes[name] = value
+    _hold_back(source, target, plan)
+    return plan
+
+
+def _hold_back(source: TopicSettings, target: TopicSettings, plan: SettingsPlan) -> None:
+    for name, permissive in WHILE_MIRRORED.items():
+        if name not in target.values or name in target.read_only:
+            continue
+        if not same_value(target.values[name], permissive):
+            plan.changes[name] = permissive
+        # Apache Kafka 3.6 replaced the one limit by two.
+        earlier = source.values.get(_TIMESTAMP_DIFFERENCE) if name in _TIMESTAMP_LIMITS else None
+        value = source.values.get(name, earlier)
+        if value is not None and not same_value(value, permissive):
+            plan.held_back[name] = value
+
+
+def same_value(first: str, second: str) -> bool:
+    if first == second:
+        return True
+    try:
+        return Decimal(first) == Decimal(second)
+    except InvalidOperation:
+        return _words(first) == _words(second)
+
+
+def harm_to_copies(source: Mapping[str, str], target: Mapping[str, str]) -> str | None:
+    """The setting with which the target would restamp copies, or remove records that the source keeps."""
+    if target.get(_TIMESTAMP_TYPE) == "LogAppendTime":
+        return f"{_TIMESTAMP_TYPE}=LogAppendTime would replace the timestamps of the copies"
+    policies = _words(target.get(_POLICY, ""))
+    if _POLICY in source and not policies <= _words(source[_POLICY]):
+        return f"{_POLICY}={target[_POLICY]} would remove records that the source keeps ({source[_POLICY]})"
+    for name in ("retention.ms", "retention.bytes") if "delete" in policies else ():
+        if name in source and name in target and _limit(target[name]) < _limit(source[name]):
+            return f"{name}={target[name]} would delete records that the source keeps ({source[name]})"
+    return None
+
+
+def tombstone_retention_ms(values: Mapping[str, str]) -> int | None:
+    """None if the topic is not compacted, or keeps tombstones for ever."""
+    retention_ms = _number(values.get("delete.retention.ms", "-1"))
+    return retention_ms if "compact" in _words(values.get(_POLICY, "")) and retention_ms >= 0 else None
+
+
+def _words(text: str) -> set[str]:
+    return {word.strip().lower() for word in text.split(",")} - {""}
+
+
+def _number(text: str) -> int:
+    try:
+        return int(text)
+    except ValueError:
+        return -1
+
+
+def _limit(text: str) -> int:
+    """A negative value means no limit."""
+    return int(_UNLIMITED) if _number(text) < 0 else _number(text)
