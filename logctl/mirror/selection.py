@@ -7,7 +7,6 @@ from collections.abc import Iterable
 from fnmatch import fnmatchcase
 from typing import Final
 
-from logctl.client.names import legal
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.names import HEARTBEATS_TOPIC, mirror_of_topic
 
@@ -48,7 +47,3 @@ def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
 
 def is_selected(definition: MirrorDefinition, topic: str) -> bool:
     return is_requested(definition, topic) and skip_reason(definition, topic) is None
-
-
-def has_legal_target_name(definition: MirrorDefinition, topic: str) -> bool:
-    return legal(definition.target_topic(topic))

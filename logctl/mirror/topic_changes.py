@@ -1,0 +1,138 @@
+"""Carries out a plan of topics on the target, and waits until the target reports the result."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster
+from logctl.errors import LogctlError
+from logctl.mirror import topic_stops
+from logctl.mirror.control import ControlWriter
+from logctl.mirror.definition import MirroredTopic
+from logctl.mirror.progress import PartitionStop
+from logctl.mirror.topic_plan import PlannedTopic, TopicsPlan
+from logctl.mirror.topic_records import StoredTopic, topic_entry
+from logctl.mirror.topic_requests import add_partitions, change_settings, create_topics, read_settings
+from logctl.mirror.topic_settings import (
+    MAX_BATCH_BYTES,
+    TopicSettings,
+    harm_to_copies,
+    plan_settings,
+    same_value,
+    tombstone_retention_ms,
+)
+
+_DEFAULT_BATCH_BYTES: Final = 1_048_588
+_PROPAGATION_S: Final = 10.0
+
+
+def apply_topics(
+    target: Cluster, plan: TopicsPlan, deadline: Deadline
+) -> tuple[list[MirroredTopic], dict[str, PartitionStop]]:
+    """The topics that can be copied, and the stops by source topic. The mirror's state topics must exist.
+
+    A topic is in both if partitions could not be added: the stop then concerns only the missing partitions.
+    Updates `plan` to the state of the target."""
+    writer = ControlWriter(target, plan.definition.name)
+    unrecorded = [topic_entry(name, StoredTopic(None, {})) for name in plan.topics if name not in plan.stored]
+    writer.write([*unrecorded, *(topic_entry(name, None) for name in plan.forgotten)], deadline)
+    existing = [topic for topic in plan.topics.values() if not topic.is_new]
+    _create(target, plan, deadline)
+    growing = _grow(target, plan, existing, deadline)
+    _change_settings(target, plan, existing, deadline)
+    without_defaults = [topic for topic in plan.topics.values() if topic.is_new and not topic.target_settings.values]
+    _wait(target, plan, growing, deadline)
+    for topic in without_defaults:
+        topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=True)
+    if without_defaults:
+        _change_settings(target, plan, without_defaults, deadline)
+        _wait(target, plan, set(), deadline)
+    records = {name: _record(topic) for name, topic in plan.topics.items()}
+    writer.write([topic_entry(*pair) for pair in records.items() if plan.stored.get(pair[0]) != pair[1]], deadline)
+    return [_mirrored(topic) for topic in plan.topics.values()], plan.stops
+
+
+def _create(target: Cluster, plan: TopicsPlan, deadline: Deadline) -> None:
+    new = [topic for topic in plan.topics.values() if topic.is_new]
+    results = create_topics(target, [topic.creation(topic.settings.changes) for topic in new], deadline)
+    for topic in new:
+        result = results[topic.target]
+        if isinstance(result, LogctlError):
+            is_raced = result.kafka_name == "TOPIC_ALREADY_EXISTS"  # the next plan checks the topic's records
+            stop = topic_stops.refused(result, "Create", topic.target)
+            plan.stop(topic.source, topic_stops.not_visible(topic.target) if is_raced else stop)
+
+
+def _grow(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadline: Deadline) -> set[str]:
+    """Returns the target topics that get more partitions."""
+    totals = {topic.target: topic.partitions for topic in topics if topic.target_partitions < topic.partitions}
+    failures = add_partitions(target, totals, deadline)
+    for topic in topics:
+        if topic.target in failures:
+            plan.stops[topic.source] = topic_stops.refused(failures[topic.target], "Alter", topic.target)
+            topic.partitions = topic.target_partitions
+    return totals.keys() - failures.keys()
+
+
+def _change_settings(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadline: Deadline) -> None:
+    changes = {topic.target: topic.settings.changes for topic in topics if topic.settings.changes}
+    failures = change_settings(target, changes, deadline)
+    for topic in topics:
+        if (error := failures.get(topic.target)) is None:
+            continue
+        topic.settings.changes.clear()
+        if harm := harm_to_copies(topic.source_settings.values, topic.target_settings.values):
+            plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, error.message))
+        else:
+            plan.problems.append(error.message)
+
+
+def _wait(target: Cluster, plan: TopicsPlan, growing: set[str], deadline: Deadline) -> None:
+    """Read the changed topics until they have their partitions and settings."""
+    pending = {
+        topic.target: topic
+        for topic in plan.topics.values()
+        if topic.is_new or topic.settings.changes or topic.target in growing
+    }
+    patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff(0.01)
+    while pending:
+        settings = read_settings(target, pending, deadline)
+        for metadata in target.refresh(deadline, list(pending)).topics:
+            topic, present = pending[metadata.name], settings.get(metadata.name)
+            if len(metadata.partitions) >= topic.partitions and isinstance(present, TopicSettings):
+                if _has_values(present, topic.settings.changes):
+                    topic.target_id, topic.target_partitions = metadata.topic_id, len(metadata.partitions)
+                    topic.target_settings = present
+                    del pending[metadata.name]
+            elif isinstance(present, LogctlError):
+                plan.stop(topic.source, topic_stops.refused(present, "DescribeConfigs", topic.target))
+                del pending[metadata.name]
+        if patience.expired:
+            break
+        if pending:
+            backoff.pause(patience)
+    for topic in pending.values():
+        plan.stop(topic.source, topic_stops.not_visible(topic.target))
+
+
+def _has_values(settings: TopicSettings, wanted: Mapping[str, str]) -> bool:
+    return all(same_value(settings.values.get(name, ""), value) for name, value in wanted.items())
+
+
+def _record(topic: PlannedTopic) -> StoredTopic:
+    return StoredTopic(None, {}) if topic.has_other_records else StoredTopic(topic.target_id, topic.settings.held_back)
+
+
+def _mirrored(topic: PlannedTopic) -> MirroredTopic:
+    assert topic.target_id is not None
+    return MirroredTopic(
+        source=topic.source,
+        target=topic.target,
+        source_id=topic.source_id,
+        target_id=topic.target_id,
+        partitions=topic.partitions,
+        max_batch_bytes=int(topic.target_settings.values.get(MAX_BATCH_BYTES, _DEFAULT_BATCH_BYTES)),
+        delete_retention_ms=tombstone_retention_ms(topic.source_settings.values),
+    )

@@ -1,0 +1,316 @@
+"""What must change on the target so that a mirror can copy its topics. Planning writes to neither cluster.
+
+A target topic with records that the mirror has not copied is never changed: the source's retention could delete
+those records. The target validates every change in advance, and a setting that it refuses is left out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, Final
+
+from logctl.client.deadline import Deadline
+from logctl.client.names import is_pattern, legal
+from logctl.client.partition_offsets import edges
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster, refusal
+from logctl.errors import AccessDenied, LogctlError
+from logctl.mirror import topic_stops
+from logctl.mirror.control import MirrorControl, read_control
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.positions import read_positions
+from logctl.mirror.progress import CopyPosition, PartitionStop
+from logctl.mirror.selection import is_requested, is_selected, skip_reason
+from logctl.mirror.topic_records import StoredTopic, stored_topics
+from logctl.mirror.topic_requests import CreatedTopic, TopicCreation, change_settings, create_topics, read_settings
+from logctl.mirror.topic_settings import SettingsPlan, TopicSettings, harm_to_copies, plan_settings
+from logctl.mirror.way_back import first_positions, opposite_mirrors
+from logctl.wire import errors
+
+_HAS_OTHER_RECORDS: Final = "the mirror does not change a topic that has other records"
+_REFUSED_VALUE: Final = ("INVALID_CONFIG", "POLICY_VIOLATION", "INVALID_REQUEST")
+
+_Validation = Callable[[Mapping[str, Mapping[str, str]]], Mapping[str, LogctlError]]
+"""From settings by target topic to the target's refusals."""
+
+
+@dataclass
+class PlannedTopic:
+    """`target_id` is None for a topic to create; `target_settings` then has the target's defaults."""
+
+    source: str
+    target: str
+    source_id: bytes
+    partitions: int
+    replication_factor: int
+    source_settings: TopicSettings
+    target_id: bytes | None = None
+    target_partitions: int = 0
+    target_settings: TopicSettings = field(default_factory=lambda: TopicSettings({}))
+    settings: SettingsPlan = field(default_factory=lambda: SettingsPlan({}, {}, {}))
+    has_other_records: bool = False
+
+    @property
+    def is_new(self) -> bool:
+        return self.target_id is None
+
+    def creation(self, settings: Mapping[str, str]) -> TopicCreation:
+        return TopicCreation(self.target, self.partitions, self.replication_factor, settings)
+
+
+@dataclass
+class TopicsPlan:
+    """All keys are the source's names. A topic is in one of `topics`, `stops` and `skipped` (with the reason).
+
+    `partitions` has the source's counts, also for stopped topics. `problems` stop no topic. `forgotten` topics have a
+    stored record, and exist on neither cluster."""
+
+    definition: MirrorDefinition
+    stored: Mapping[str, StoredTopic]
+    topics: dict[str, PlannedTopic] = field(default_factory=dict)
+    stops: dict[str, PartitionStop] = field(default_factory=dict)
+    skipped: dict[str, str] = field(default_factory=dict)
+    partitions: dict[str, int] = field(default_factory=dict)
+    problems: list[str] = field(default_factory=list)
+    forgotten: list[str] = field(default_factory=list)
+
+    def stop(self, topic: str, stop: PartitionStop) -> None:
+        self.topics.pop(topic, None)
+        self.stops[topic] = stop
+
+
+def plan_topics(
+    source: Cluster,
+    target: Cluster,
+    definition: MirrorDefinition,
+    deadline: Deadline,
+    control: MirrorControl | None = None,
+) -> TopicsPlan:
+    """`control` is read unless it is given. Raises the errors of a cluster that does not answer."""
+    control = control or read_control(target, definition.name, deadline)
+    return _TopicPlanner(source, target, definition, control, deadline).run()
+
+
+def held_back_settings(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> dict[str, dict[str, str]]:
+    """By target topic, the settings to apply at failover, as last read from the source. Needs no source."""
+    stored = stored_topics(read_control(target, definition.name, deadline))
+    wanted = {
+        definition.target_topic(topic): record
+        for topic, record in stored.items()
+        if record.held_back and is_selected(definition, topic)
+    }
+    present = {topic.name: topic.topic_id for topic in target.refresh(deadline, wanted).topics if topic.partitions}
+    return {name: dict(wanted[name].held_back) for name in sorted(present) if wanted[name].target_id == present[name]}
+
+
+class _TopicPlanner:
+    def __init__(
+        self, source: Cluster, target: Cluster, definition: MirrorDefinition, control: MirrorControl, deadline: Deadline
+    ) -> None:
+        self._source = source
+        self._target = target
+        self._definition = definition
+        self._control = control
+        self._deadline = deadline
+        self._plan = TopicsPlan(definition, stored_topics(control))
+
+    def run(self) -> TopicsPlan:
+        selected, missing = self._select()
+        self._read_source(selected)
+        self._read_target(missing)
+        self._mark_other_records()
+        self._plan_existing([topic for topic in self._plan.topics.values() if not topic.is_new])
+        self._plan_new([topic for topic in self._plan.topics.values() if topic.is_new])
+        return self._plan
+
+    @cached_property
+    def _positions(self) -> Mapping[TopicPartition, CopyPosition]:
+        first = first_positions(self._source, self._target, self._definition, self._deadline)
+        if self._control.definition is None:
+            return first
+        return {**first, **read_positions(self._target, self._definition.name, self._deadline)}
+
+    def _select(self) -> tuple[list[Any], list[str]]:
+        """The metadata of the source topics to copy, and the names of expected topics that do not exist."""
+        plan, definition = self._plan, self._definition
+        found = {topic.name: topic for topic in self._source.refresh(self._deadline, None).topics}
+        target_id = self._target.refresh(self._deadline).cluster_id
+        opposite, plan.problems = opposite_mirrors(self._source, found, target_id, self._deadline)
+        expected = {*plan.stored, *(name for name in definition.topics if not is_pattern(name) and legal(name))}
+        if unlisted := sorted(name for name in expected - found.keys() if is_selected(definition, name)):
+            found.update((topic.name, topic) for topic in self._source.refresh(self._deadline, unlisted).topics)
+        copied_by = {
+            name: mirror.definition
+            for mirror in opposite
+            if mirror.failed_over_ms is None or mirror.definition.has_prefix
+            for name in mirror.copies
+        }
+        selected, missing = [], []
+        for name in sorted(name for name in found if is_requested(definition, name)):
+            topic, other = found[name], copied_by.get(name)
+            if reason := skip_reason(definition, name):
+                plan.skipped[name] = reason
+            elif other is not None and (other.has_prefix or definition.has_prefix):
+                plan.skipped[name] = f"a copy from the target, made by mirror {other.name}"
+            elif topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+                missing.append(name)
+            elif topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
+                error = refusal(f"topic {name} on the source", topic.error_code)
+                plan.stop(name, topic_stops.refused(error, "Read and DescribeConfigs", name, "source"))
+            elif topic.partitions:
+                plan.partitions[name] = len(topic.partitions)
+                if other is not None:
+                    plan.stop(name, topic_stops.loop(name, other.name))
+                elif not legal(definition.target_topic(name)):
+                    plan.stop(name, topic_stops.name_too_long(name, definition.target_topic(name)))
+                else:
+                    selected.append(topic)
+        return selected, missing
+
+    def _read_source(self, selected: list[Any]) -> None:
+        settings = read_settings(self._source, [topic.name for topic in selected], self._deadline)
+        for topic in selected:
+            name, found = topic.name, settings.get(topic.name)
+            if isinstance(found, LogctlError):
+                self._plan.stop(name, topic_stops.refused(found, "DescribeConfigs", name, "source"))
+            elif found is not None:
+                replicas = min(len(partition.replica_nodes) for partition in topic.partitions)
+                self._plan.topics[name] = PlannedTopic(
+                    name, self._definition.target_topic(name), topic.topic_id, len(topic.partitions), replicas, found
+                )
+
+    def _read_target(self, missing: list[str]) -> None:
+        plan, target_name = self._plan, self._definition.target_topic
+        names = [target_name(name) for name in (*plan.topics, *(name for name in missing if name in plan.stored))]
+        found = {topic.name: topic for topic in self._target.refresh(self._deadline, names).topics}
+        for name in missing:
+            if name not in plan.stored:
+                plan.problems.append(f"topic {name} does not exist on the source")
+            elif found[target_name(name)].error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+                plan.forgotten.append(name)
+            else:
+                plan.partitions[name] = len(found[target_name(name)].partitions)
+                plan.stop(name, topic_stops.source_deleted(name, target_name(name)))
+        settings = read_settings(self._target, [name for name in names if found[name].partitions], self._deadline)
+        for topic in list(plan.topics.values()):
+            metadata, present = found[topic.target], settings.get(topic.target)
+            if isinstance(present, LogctlError):
+                plan.stop(topic.source, topic_stops.refused(present, "DescribeConfigs", topic.target))
+            elif present is not None:
+                topic.target_id, topic.target_partitions = metadata.topic_id, len(metadata.partitions)
+                topic.target_settings = present
+                topic.replication_factor = len(metadata.partitions[0].replica_nodes)
+            elif metadata.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
+                self._check_deleted(topic)
+            elif metadata.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
+                error = refusal(f"topic {topic.target} on the target", metadata.error_code)
+                rights = "Create, Write, Read, Alter and AlterConfigs"
+                plan.stop(topic.source, topic_stops.refused(error, rights, topic.target))
+            else:
+                plan.stop(topic.source, topic_stops.not_visible(topic.target))
+
+    def _check_deleted(self, topic: PlannedTopic) -> None:
+        """A deleted copy is created again only if it had no records, or with the operator's acceptance."""
+        stored = self._plan.stored.get(topic.source)
+        if stored is None or stored.target_id is None:
+            return
+        partitions = [(topic.source, number) for number in range(topic.partitions)]
+        positions = [self._positions[partition] for partition in partitions if partition in self._positions]
+        if not any(position.target_offset and position.target_topic_id == stored.target_id for position in positions):
+            return
+        stop = topic_stops.target_deleted(topic.source, topic.target, topic.source_id, stored.target_id)
+        accepted = [self._control.acceptances.get(partition) for partition in partitions]
+        if not any(other and (other.cause, other.resumed) == (stop.cause, stop.resumed) for other in accepted):
+            self._plan.stop(topic.source, stop)
+
+    def _mark_other_records(self) -> None:
+        """A partition has other records if it is not empty and the mirror has no position in it."""
+        owned = {name: stored.target_id for name, stored in self._plan.stored.items()}
+        unknown = [
+            topic for name, topic in self._plan.topics.items() if topic.target_id not in (None, owned.get(name))
+        ]
+        if not unknown:
+            return
+        found = edges(self._target, {topic.target: range(topic.target_partitions) for topic in unknown}, self._deadline)
+        for topic in unknown:
+            firsts, ends = dict(enumerate(found.first.of(topic.target))), dict(enumerate(found.end.of(topic.target)))
+            for number in range(topic.target_partitions):
+                if ends.get(number) is None or firsts.get(number) != ends[number]:
+                    position = self._positions.get((topic.source, number))
+                    topic.has_other_records |= position is None or position.target_topic_id != topic.target_id
+
+    def _plan_existing(self, topics: list[PlannedTopic]) -> None:
+        for topic in topics:
+            topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=False)
+            if not topic.has_other_records:
+                continue
+            topic.settings.left_out.update(dict.fromkeys(topic.settings.changes, _HAS_OTHER_RECORDS))
+            topic.settings.changes.clear()
+            if topic.target_partitions < topic.partitions:
+                stop = topic_stops.too_few_partitions(topic.target, topic.target_partitions, topic.partitions)
+                self._plan.stop(topic.source, stop)
+            elif harm := harm_to_copies(topic.source_settings.values, topic.target_settings.values):
+                self._plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, _HAS_OTHER_RECORDS))
+        self._validate(
+            topics, lambda changes: change_settings(self._target, changes, self._deadline, validate_only=True)
+        )
+
+    def _plan_new(self, topics: list[PlannedTopic]) -> None:
+        """A validated creation without settings reports the target's defaults."""
+        factor = self._definition.replication_factor
+        probes = [TopicCreation(topic.target, topic.partitions, factor or -1, {}) for topic in topics]
+        results = create_topics(self._target, probes, self._deadline, validate_only=True)
+        by_target = {}
+        for topic in topics:
+            result = results[topic.target]
+            if isinstance(result, LogctlError):
+                self._plan.stop(topic.source, topic_stops.refused(result, "Create", topic.target))
+                continue
+            topic.replication_factor = factor or self._replication_factor(topic, result)
+            topic.target_settings = result.settings
+            if result.settings.values:  # otherwise the settings follow directly after the creation
+                topic.settings = plan_settings(topic.source_settings, result.settings, is_new=True)
+            by_target[topic.target] = topic
+
+        def validate(changes: Mapping[str, Mapping[str, str]]) -> dict[str, LogctlError]:
+            creations = [by_target[name].creation(settings) for name, settings in changes.items()]
+            found = create_topics(self._target, creations, self._deadline, validate_only=True)
+            return {name: result for name, result in found.items() if isinstance(result, LogctlError)}
+
+        self._validate(list(by_target.values()), validate)
+
+    def _replication_factor(self, topic: PlannedTopic, defaults: CreatedTopic) -> int:
+        """The source's, as far as the target has brokers; at least the target's default and min.insync.replicas."""
+        wanted = max(topic.replication_factor, int(defaults.settings.values.get("min.insync.replicas", 1)))
+        return max(defaults.replication_factor, min(wanted, len(self._target.brokers)))
+
+    def _validate(self, topics: list[PlannedTopic], validate: _Validation) -> None:
+        """Leave out the changes that the target refuses. Stop a topic whose copies would be harmed without them."""
+        failures = validate({topic.target: topic.settings.changes for topic in topics if topic.settings.changes})
+        failed = [topic for topic in topics if topic.target in failures]
+        for name in sorted({name for topic in failed for name in topic.settings.changes}):
+            concerned = {topic.target: topic.settings for topic in failed if name in topic.settings.changes}
+            single = {
+                target: {name: settings.changes[name]}
+                for target, settings in concerned.items()
+                if failures[target].kafka_name in _REFUSED_VALUE
+            }
+            refusals = {target: failures[target] for target in concerned.keys() - single.keys()}
+            for target, error in {**refusals, **validate(single)}.items():
+                del concerned[target].changes[name]
+                concerned[target].left_out[name] = f"refused by the target: {error.kafka_message}"
+        for topic in failed:
+            error, values = failures[topic.target], {**topic.target_settings.values, **topic.settings.changes}
+            harm = harm_to_copies(topic.source_settings.values, values)
+            if isinstance(error, AccessDenied):
+                stop = topic_stops.refused(error, "AlterConfigs", topic.target)
+                problem = f"{stop.problem}; {stop.advice}"
+                stop = stop._replace(problem=f"{harm}; {stop.problem}")
+            else:
+                stop, problem = topic_stops.harmful_setting(topic.target, harm or "", error.message), error.message
+            if harm:
+                self._plan.stop(topic.source, stop)
+            else:
+                self._plan.problems.append(problem)

@@ -1,0 +1,77 @@
+"""The stops that concern a whole topic, with their advice."""
+
+from __future__ import annotations
+
+from logctl.errors import AccessDenied, LogctlError
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+
+
+def refused(error: LogctlError, right: str, topic: str, side: str = "target") -> PartitionStop:
+    """A request failed. `right`: the operation that the request needs on the topic."""
+    if isinstance(error, AccessDenied):
+        advice = f"grant the mirror's user {right} on topic {topic} on the {side}"
+        return PartitionStop(StopCause.NOT_AUTHORIZED, error.message, advice)
+    advice = "remove the cause, or leave the topic out with --exclude; the mirror tries again"
+    if error.kafka_name == "INVALID_REPLICATION_FACTOR":
+        advice = "start the missing brokers of the target, or give a lower --replication-factor"
+    elif right == "Create":
+        advice = f"create topic {topic} on the target yourself, or leave it out with --exclude"
+    return PartitionStop(StopCause.TARGET_UNSUITABLE, error.message, advice)
+
+
+def name_too_long(topic: str, target_topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"with the prefix, the name of topic {topic} has {len(target_topic)} characters; the limit is 249",
+        "leave the topic out with --exclude, and copy it with a mirror that has a shorter --source-alias or no prefix",
+    )
+
+
+def loop(topic: str, mirror: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"mirror {mirror} copies topic {topic} in the other direction, so copying it back would be a loop",
+        f"run `logctl mirror failover {mirror}` on the source first, or leave the topic out with --exclude",
+    )
+
+
+def harmful_setting(target_topic: str, harm: str, reason: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"topic {target_topic} on the target: {harm}; {reason}",
+        f"change the setting with `logctl topic alter {target_topic} --config NAME=VALUE` on the target",
+    )
+
+
+def too_few_partitions(target_topic: str, present: int, needed: int) -> PartitionStop:
+    return PartitionStop(
+        StopCause.FOREIGN_RECORDS,
+        f"topic {target_topic} on the target has other records, and only {present} of {needed} partitions",
+        f"delete the topic on the target, or run `logctl topic alter {target_topic} --partitions {needed}` there",
+    )
+
+
+def not_visible(target_topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TARGET_UNSUITABLE,
+        f"the target does not yet report topic {target_topic} with the partitions and settings of the source",
+        "check the target with `logctl cluster health`; the mirror tries again",
+    )
+
+
+def source_deleted(topic: str, target_topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.SOURCE_DELETED,
+        f"topic {topic} was deleted on the source",
+        f"delete topic {target_topic} on the target too, or keep it and run the mirror with --exclude {topic}",
+    )
+
+
+def target_deleted(topic: str, target_topic: str, source_id: bytes, deleted_id: bytes) -> PartitionStop:
+    """`resumed` only identifies the deleted topic: the new topic has no id yet."""
+    return PartitionStop(
+        StopCause.TARGET_RECREATED,
+        f"topic {target_topic} was deleted on the target after records were copied",
+        f"run `logctl mirror resume {topic}` to create the topic and copy it again, or leave it out with --exclude",
+        CopyPosition(source_id, deleted_id, 0, 0),
+    )

@@ -1,0 +1,101 @@
+"""Mirrors in the opposite direction: the start of the way back, and the topics that would form a loop."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.errors import AccessDenied, UsageError
+from logctl.mirror.control import read_control
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.names import control_topic, mirror_names
+from logctl.mirror.positions import read_positions
+from logctl.mirror.progress import CopyPosition
+from logctl.mirror.selection import is_selected
+from logctl.mirror.topic_records import stored_topics
+
+
+class OppositeMirror(NamedTuple):
+    """A mirror from this mirror's target to its source. `copies` are its topics on this mirror's source."""
+
+    definition: MirrorDefinition
+    failed_over_ms: int | None
+    copies: frozenset[str]
+
+
+def opposite_mirrors(
+    source: Cluster, source_topics: Iterable[str], target_cluster_id: str | None, deadline: Deadline
+) -> tuple[list[OppositeMirror], list[str]]:
+    """The mirrors, and a problem for each mirror on the source whose state may not be read."""
+    found, problems = [], []
+    for name in mirror_names(source_topics):
+        try:
+            control = read_control(source, name, deadline)
+        except AccessDenied:
+            problems.append(
+                f"cannot check mirror {name} on the source for a loop: grant Read on topic {control_topic(name)} there"
+            )
+            continue
+        definition = control.definition
+        if definition is not None and definition.source_cluster_id == target_cluster_id:
+            copies = frozenset(map(definition.target_topic, stored_topics(control)))
+            found.append(OppositeMirror(definition, control.phase.failed_over_ms, copies))
+    return found, problems
+
+
+def find_reversed(
+    source: Cluster, target: Cluster, deadline: Deadline, definition: MirrorDefinition | None = None
+) -> str | None:
+    """The name of the failed-over mirror whose topics a mirror from `source` to `target` copies back.
+
+    With `definition`, only its topics count. Raises UsageError if these topics came from several mirrors."""
+    if definition is not None and definition.has_prefix:
+        return None
+    topics = [topic.name for topic in source.refresh(deadline, None).topics]
+    mirrors, _ = opposite_mirrors(source, topics, target.refresh(deadline).cluster_id, deadline)
+    ended = [mirror for mirror in mirrors if mirror.failed_over_ms is not None and not mirror.definition.has_prefix]
+    newest_by_topic = {
+        topic: mirror.definition.name
+        for mirror in sorted(ended, key=lambda mirror: mirror.failed_over_ms or 0)
+        for topic in mirror.copies
+        if definition is None or is_selected(definition, topic)
+    }
+    names = sorted(set(newest_by_topic.values()))
+    if len(names) > 1:
+        raise UsageError(
+            f"the topics came to the source through several mirrors: {', '.join(names)}",
+            "run one mirror back for each, with its own --mirror NAME and the same --topic patterns",
+        )
+    return names[0] if names else None
+
+
+def first_positions(
+    source: Cluster, target: Cluster, definition: MirrorDefinition, deadline: Deadline
+) -> dict[TopicPartition, CopyPosition]:
+    """Where the way back starts: at the end of the mirror that it reverses. Empty for other mirrors.
+
+    A topic that the target no longer has, or has created again, is left out, and so is copied from its start."""
+    if definition.reverses is None:
+        return {}
+    control = read_control(source, definition.reverses, deadline)
+    failed_over_ms = control.phase.failed_over_ms
+    if failed_over_ms is None:
+        return {}
+    ends = read_positions(source, definition.reverses, deadline)
+    topics = target.refresh(deadline, sorted({topic for topic, _ in ends})).topics
+    topic_ids = {topic.name: topic.topic_id for topic in topics if topic.partitions}
+    return {
+        (topic, number): CopyPosition(
+            source_topic_id=end.target_topic_id,
+            target_topic_id=end.source_topic_id,
+            source_offset=end.target_offset,
+            target_offset=end.source_offset,
+            timestamp_ms=end.timestamp_ms,
+            updated_ms=failed_over_ms,
+        )
+        for (topic, number), end in ends.items()
+        if topic_ids.get(topic) == end.source_topic_id
+    }
