@@ -26,7 +26,7 @@ from logctl.mirror.selection import is_requested, is_selected, skip_reason
 from logctl.mirror.topic_records import StoredTopic, stored_topics
 from logctl.mirror.topic_requests import CreatedTopic, TopicCreation, change_settings, create_topics, read_settings
 from logctl.mirror.topic_settings import SettingsPlan, TopicSettings, harm_to_copies, plan_settings
-from logctl.mirror.way_back import first_positions, opposite_mirrors
+from logctl.mirror.way_back import OppositeMirror, first_positions, opposite_mirrors
 from logctl.wire import errors
 
 _HAS_OTHER_RECORDS: Final = "the mirror does not change a topic that has other records"
@@ -75,6 +75,7 @@ class TopicsPlan:
     partitions: dict[str, int] = field(default_factory=dict)
     problems: list[str] = field(default_factory=list)
     forgotten: list[str] = field(default_factory=list)
+    opposite: list[OppositeMirror] = field(default_factory=list)
 
     def stop(self, topic: str, stop: PartitionStop) -> None:
         self.topics.pop(topic, None)
@@ -137,13 +138,13 @@ class _TopicPlanner:
         plan, definition = self._plan, self._definition
         found = {topic.name: topic for topic in self._source.refresh(self._deadline, None).topics}
         target_id = self._target.refresh(self._deadline).cluster_id
-        opposite, plan.problems = opposite_mirrors(self._source, found, target_id, self._deadline)
+        plan.opposite, plan.problems = opposite_mirrors(self._source, found, target_id, self._deadline)
         expected = {*plan.stored, *(name for name in definition.topics if not is_pattern(name) and legal(name))}
         if unlisted := sorted(name for name in expected - found.keys() if is_selected(definition, name)):
             found.update((topic.name, topic) for topic in self._source.refresh(self._deadline, unlisted).topics)
         copied_by = {
             name: mirror.definition
-            for mirror in opposite
+            for mirror in plan.opposite
             if mirror.failed_over_ms is None or mirror.definition.has_prefix
             for name in mirror.copies
         }

@@ -9,7 +9,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, UsageError
-from logctl.mirror.control import read_control
+from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.names import control_topic, mirror_names
 from logctl.mirror.positions import read_positions
@@ -24,6 +24,7 @@ class OppositeMirror(NamedTuple):
     definition: MirrorDefinition
     failed_over_ms: int | None
     copies: frozenset[str]
+    control: MirrorControl
 
 
 def opposite_mirrors(
@@ -42,7 +43,7 @@ def opposite_mirrors(
         definition = control.definition
         if definition is not None and definition.source_cluster_id == target_cluster_id:
             copies = frozenset(map(definition.target_topic, stored_topics(control)))
-            found.append(OppositeMirror(definition, control.phase.failed_over_ms, copies))
+            found.append(OppositeMirror(definition, control.phase.failed_over_ms, copies, control))
     return found, problems
 
 
@@ -84,7 +85,7 @@ def first_positions(
     failed_over_ms = control.phase.failed_over_ms
     if failed_over_ms is None:
         return {}
-    ends = read_positions(source, definition.reverses, deadline)
+    ends = read_positions(source, definition.reverses, deadline, settled=True)
     topics = target.refresh(deadline, sorted({topic for topic, _ in ends})).topics
     topic_ids = {topic.name: topic.topic_id for topic in topics if topic.partitions}
     return {

@@ -1,0 +1,159 @@
+"""Copies the ACLs of topics and groups. acl_rules.py decides which ACLs the target gets.
+
+The control topic lists the ACLs that the mirror has made (`acl/made/ENTRY`, written before the ACL is created), and
+only these are ever deleted. `acl/failover/ENTRY` lists the ACLs that must exist after a failover.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+from typing import Final, NamedTuple
+
+from logctl.client.deadline import Backoff, Deadline
+from logctl.client.routing import Cluster, refusal
+from logctl.errors import LogctlError, OperationFailed
+from logctl.mirror.acl_rules import deny_first, is_deny, translate_acls
+from logctl.mirror.control import ControlWriter, MirrorControl, read_control
+from logctl.mirror.control_json import ControlEntry, encode, reading
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.topic_plan import TopicsPlan
+from logctl.wire import errors
+from logctl.wire.access_control import ANY, AccessControlEntry
+from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
+from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
+from logctl.wire.messages.describe_acls import DescribeAclsRequest
+from logctl.wire.messages.list_groups import ListGroupsRequest
+
+_MADE: Final = "acl/made/"
+_AT_FAILOVER: Final = "acl/failover/"
+_ACLS_PER_REQUEST: Final = 500
+_PROPAGATION_S: Final = 10.0
+
+
+class AclsPlan(NamedTuple):
+    """`records` are written before the changes. `other_resources` counts the source's ACLs on the cluster, on
+    transactional ids, tokens and users, which are not copied."""
+
+    mirror: str
+    to_add: list[AccessControlEntry]
+    to_delete: list[AccessControlEntry]
+    held_back: list[AccessControlEntry]
+    other_resources: int
+    records: list[ControlEntry]
+
+
+def plan_acls(
+    source: Cluster, target: Cluster, topics: TopicsPlan, control: MirrorControl, deadline: Deadline
+) -> AclsPlan:
+    """Writes nothing. Raises OperationFailed if a cluster has no authorizer, and AccessDenied."""
+    definition = topics.definition
+    originals = read_acls(source, "source", deadline)
+    for mirror in topics.opposite:
+        if mirror.failed_over_ms is None:
+            originals -= _stored(mirror.control, _MADE)
+    present = read_acls(target, "target", deadline)
+    has_all_groups = "*" in definition.groups and not definition.excluded_groups
+    groups = () if has_all_groups else _groups(source, deadline)
+    wanted = translate_acls(definition, originals, topics.partitions.keys(), groups)
+    made, listed = _stored(control, _MADE), _stored(control, _AT_FAILOVER)
+    # A held-back ALLOW must not be added without the DENYs, even if adding those has failed so far.
+    at_failover = wanted.held_back | set(filter(is_deny, wanted.now))
+    to_add = deny_first(wanted.now - present)
+    records = [
+        *_entries(_AT_FAILOVER, deny_first(at_failover - listed), encode({})),
+        *_entries(_AT_FAILOVER, reversed(deny_first(listed - at_failover)), None),
+        *_entries(_MADE, set(to_add) - made, encode({})),
+        *_entries(_MADE, made - wanted.now - present, None),
+    ]
+    to_delete = deny_first(made & present - wanted.now)
+    held_back = deny_first(wanted.held_back - present)
+    return AclsPlan(definition.name, to_add, to_delete, held_back, wanted.other_resources, records)
+
+
+def apply_acls(target: Cluster, plan: AclsPlan, deadline: Deadline) -> None:
+    """Restrictions come first, and the first failure is raised, so that no user gains a right that the source
+    denies."""
+    writer = ControlWriter(target, plan.mirror)
+    writer.write(plan.records, deadline)
+    _create(target, [acl for acl in plan.to_add if is_deny(acl)], deadline)
+    _delete(target, [acl for acl in plan.to_delete if not is_deny(acl)], deadline)
+    _create(target, [acl for acl in plan.to_add if not is_deny(acl)], deadline)
+    _delete(target, [acl for acl in plan.to_delete if is_deny(acl)], deadline)
+    patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff(0.01)
+    while plan.to_add or plan.to_delete:
+        present = read_acls(target, "target", deadline)
+        if present.issuperset(plan.to_add) and present.isdisjoint(plan.to_delete):
+            break
+        if patience.expired:
+            raise OperationFailed("the target does not yet report the changed ACLs", "the mirror tries again")
+        backoff.pause(patience)
+    writer.write(_entries(_MADE, plan.to_delete, None), deadline)
+
+
+def held_back_acls(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[AccessControlEntry]:
+    """The ACLs to add at failover, DENYs first, as last read from the source. Needs no source."""
+    if not definition.copies_acls:
+        return []
+    listed = _stored(read_control(target, definition.name, deadline), _AT_FAILOVER)
+    return deny_first(listed - read_acls(target, "target", deadline)) if listed else []
+
+
+def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessControlEntry]:
+    response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, None, None, ANY, ANY), deadline)
+    if response.error_code:
+        hint = f"grant the mirror's user Describe on the {side} cluster"
+        if response.error_code == errors.SECURITY_DISABLED:
+            hint = f"the {side} has no authorizer; set authorizer.class.name there, or run the mirror without --acls"
+        raise refusal(f"cannot read the ACLs of the {side}", response.error_code, response.error_message, hint)
+    return {
+        AccessControlEntry(
+            *(resource.resource_type, resource.resource_name, resource.pattern_type),
+            *(acl.principal, acl.host, acl.operation, acl.permission_type),
+        )
+        for resource in response.resources
+        for acl in resource.acls
+    }
+
+
+def _groups(source: Cluster, deadline: Deadline) -> list[str]:
+    """An incomplete list would delete ACLs, so a broker that does not answer is an error."""
+    gathered = source.scatter(dict.fromkeys(source.brokers, ListGroupsRequest()), deadline)
+    for error in gathered.missing.values():
+        raise error
+    for response in gathered.answers.values():
+        if response.error_code:
+            raise refusal("cannot list the groups of the source", response.error_code)
+    return [group.group_id for response in gathered.answers.values() for group in response.groups]
+
+
+def _create(target: Cluster, acls: Sequence[AccessControlEntry], deadline: Deadline) -> None:
+    for start in range(0, len(acls), _ACLS_PER_REQUEST):
+        creations = [AclCreation(*acl) for acl in acls[start : start + _ACLS_PER_REQUEST]]
+        for result in target.ask(CreateAclsRequest(creations), deadline).results:
+            if result.error_code:
+                raise _refused("add", result.error_code, result.error_message)
+
+
+def _delete(target: Cluster, acls: Sequence[AccessControlEntry], deadline: Deadline) -> None:
+    for start in range(0, len(acls), _ACLS_PER_REQUEST):
+        filters = [DeleteAclsFilter(*acl) for acl in acls[start : start + _ACLS_PER_REQUEST]]
+        for result in target.ask(DeleteAclsRequest(filters), deadline).filter_results:
+            for part in (result, *result.matching_acls):
+                if part.error_code:
+                    raise _refused("delete", part.error_code, part.error_message)
+
+
+def _refused(verb: str, code: int, message: str | None) -> LogctlError:
+    is_denied = code == errors.CLUSTER_AUTHORIZATION_FAILED
+    hint = "grant the mirror's user Alter on the target cluster" if is_denied else ""
+    return refusal(f"cannot {verb} ACLs on the target", code, message, hint)
+
+
+def _stored(control: MirrorControl, prefix: str) -> set[AccessControlEntry]:
+    with reading(control.name, "acl"):
+        return {AccessControlEntry(*json.loads(key)) for key in control.with_prefix(prefix)}
+
+
+def _entries(prefix: str, acls: Iterable[AccessControlEntry], value: bytes | None) -> list[ControlEntry]:
+    return [(prefix + json.dumps(acl, separators=(",", ":")), value) for acl in acls]

@@ -1,0 +1,96 @@
+"""The periodic task of a mirror's leading instance that makes topics, settings, ACLs and schemas follow the source."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Collection, Iterable
+from typing import Final, NamedTuple
+
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.errors import LogctlError
+from logctl.mirror.acls import apply_acls, plan_acls
+from logctl.mirror.control import ControlReader
+from logctl.mirror.definition import MirrorDefinition, MirroredTopic
+from logctl.mirror.instance_status import MirrorProblem
+from logctl.mirror.progress import PartitionStop
+from logctl.mirror.topic_changes import apply_topics
+from logctl.mirror.topic_plan import TopicsPlan, plan_topics
+
+_LOG: Final = logging.getLogger(__name__)
+
+SchemaCopy = Callable[[MirrorDefinition, Collection[str], Deadline], Iterable[MirrorProblem]]
+"""Copies the schemas for a definition and its source topics. The command line supplies it, because services may not
+import `admin`."""
+
+
+class FollowedTopics(NamedTuple):
+    """`stops` and `partitions` (the source's counts) are by source topic. A stop concerns the partitions of its topic
+    that `topics` does not cover."""
+
+    topics: list[MirroredTopic]
+    stops: dict[str, PartitionStop]
+    partitions: dict[str, int]
+    problems: list[MirrorProblem]
+
+
+class TopicFollower:
+    """Belongs to one thread, as do its two clusters."""
+
+    def __init__(self, source: Cluster, target: Cluster, name: str, copy_schemas: SchemaCopy | None = None) -> None:
+        self._source = source
+        self._target = target
+        self._control = ControlReader(target, name)
+        self._copy_schemas = copy_schemas
+        self._left_out: set[str] = set()
+
+    def follow(self, definition: MirrorDefinition, deadline: Deadline) -> FollowedTopics:
+        """Raises the errors of a cluster that does not answer. Failures of ACLs and schemas are problems."""
+        control = self._control.read(deadline)
+        plan = plan_topics(self._source, self._target, definition, deadline, control)
+        if self._control.read(deadline).phase.is_failed_over:  # the failover has set the held-back settings
+            return FollowedTopics([], {}, {}, [])
+        changes = {name: _changes(plan, name) for name in plan.topics}
+        topics, stops = apply_topics(self._target, plan, deadline)
+        for name in plan.topics.keys() - stops.keys():
+            if changes[name]:
+                _LOG.info("topic %s on the target: %s", plan.topics[name].target, "; ".join(changes[name]))
+        self._log_left_out(plan)
+        problems = [MirrorProblem("topics", problem) for problem in plan.problems]
+        if definition.copies_acls:
+            problems += self._follow_acls(plan, deadline)
+        if definition.copies_schemas and self._copy_schemas is not None:
+            try:
+                problems += self._copy_schemas(definition, plan.partitions.keys(), deadline)
+            except LogctlError as error:
+                problems.append(MirrorProblem("schemas", error.message, error.hint))
+        return FollowedTopics(topics, stops, plan.partitions, problems)
+
+    def _follow_acls(self, topics: TopicsPlan, deadline: Deadline) -> list[MirrorProblem]:
+        try:
+            plan = plan_acls(self._source, self._target, topics, self._control.control, deadline)
+            apply_acls(self._target, plan, deadline)
+        except LogctlError as error:
+            return [MirrorProblem("acls", error.message, error.hint)]
+        if plan.to_add or plan.to_delete:
+            _LOG.info("ACLs on the target: %d added, %d deleted", len(plan.to_add), len(plan.to_delete))
+        return []
+
+    def _log_left_out(self, plan: TopicsPlan) -> None:
+        """Each line is logged once."""
+        lines = {f"topic {name} is left out: {reason}" for name, reason in plan.skipped.items()} | {
+            f"setting {setting} of topic {name} is left out: {reason}"
+            for name, topic in plan.topics.items()
+            for setting, reason in topic.settings.left_out.items()
+        }
+        for line in sorted(lines - self._left_out):
+            _LOG.info("%s", line)
+        self._left_out = lines
+
+
+def _changes(plan: TopicsPlan, name: str) -> list[str]:
+    topic = plan.topics[name]
+    if topic.is_new:
+        return [f"created with partitions={topic.partitions}, replication factor={topic.replication_factor}"]
+    grown = [f"partitions raised to {topic.partitions}"] if topic.target_partitions < topic.partitions else []
+    return grown + [f"set {setting}={value}" for setting, value in topic.settings.changes.items()]
