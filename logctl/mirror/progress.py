@@ -19,7 +19,8 @@ class CopyPosition(NamedTuple):
 
     `source_epoch` is the leader epoch of the last batch read, and `timestamp_ms` the highest timestamp of the last
     batch copied; both are -1 before the first batch. `updated_ms` is the time of the commit. `skipped` counts the
-    source offsets that an operator has given up with `mirror resume`.
+    source offsets that an operator has given up with `mirror resume`. `caught_up_ms` is kept for compacted sources:
+    the last time at which the source ended at or below `source_offset`, or else the start of the copy.
     """
 
     source_topic_id: bytes
@@ -30,6 +31,7 @@ class CopyPosition(NamedTuple):
     timestamp_ms: int = -1
     updated_ms: int = -1
     skipped: int = 0
+    caught_up_ms: int = -1
 
 
 class StopCause(Enum):

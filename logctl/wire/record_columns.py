@@ -120,6 +120,11 @@ def value_positions(columns: Columns) -> ValuePositions:
     return ValuePositions(value, length, value + np.maximum(length, 0))
 
 
+def key_length_positions(columns: Columns) -> Numbers:
+    """From here to its end, a record does not depend on its place in a batch."""
+    return _numbers(np.frombuffer(columns.data, np.uint8), columns.tail)[1]
+
+
 def _advances() -> NDArray[np.int64]:
     """By how much a record moves the position on, by its first two bytes; 0 where its length takes more than these."""
     first, second = np.arange(256), np.arange(256)[:, None]
