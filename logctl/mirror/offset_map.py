@@ -96,6 +96,11 @@ class OffsetTranslator:
         stored = self._find(partition)
         return 0 if stored is None else stored.tree.generation
 
+    def first_target_offset(self, partition: TopicPartition) -> int | None:
+        """Where the map begins on the target."""
+        stored = self._find(partition)
+        return None if stored is None else stored.tree.floor
+
     def translate(self, partition: TopicPartition, offset: int) -> Translation | None:
         """The target offset of the first copied record at or after a source offset. None without a position."""
         stored = self._find(partition)
