@@ -116,6 +116,18 @@ class OffsetTranslator:
         stored = self._find(partition)
         return iter(()) if stored is None else runs_from(stored, partial(self._chunk, partition), source_offset)
 
+    def map_begin(self, partition: TopicPartition) -> tuple[int, int]:
+        """The source and target offsets from which `runs` accounts for every record. The partition has a position."""
+        stored = self._find(partition)
+        assert stored is not None
+        first = next(walk(stored.tree, partial(self._chunk, partition), SOURCE, 0), None)
+        return (stored.position.source_offset, stored.position.target_offset) if first is None else first[:2]
+
+    def has_dropped_runs(self, partition: TopicPartition) -> bool:
+        """Whether the oldest runs were removed from the map."""
+        stored = self._find(partition)
+        return stored is not None and any(level.expired for level in stored.tree.levels)
+
     def _find(self, partition: TopicPartition) -> StoredPosition | None:
         if partition not in self._decoded:
             key = position_key(partition)

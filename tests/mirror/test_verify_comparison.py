@@ -91,7 +91,7 @@ def test_markers_batch_sizes_and_codecs_make_no_difference():
         ("a1 | c3 d4", [(0, 0, 4)], "the record at source offset 1 is missing on the target"),
         ("a1 b2 c3", [(0, 0, 3)], "the record at source offset 3 is missing on the target"),
         ("a1 b2 b2 c3 d4", None, "the record at target offset 2 repeats the record at target offset 1"),
-        ("a1 b2 b2 c3 d4", [(0, 0, 2), (2, 3, 2)], "the record at target offset 2 repeats the record at target offset 1"),
+        ("a1 b2 b2 c3", [(0, 0, 2), (2, 3, 1)], "the record at target offset 2 repeats the record at target offset 1"),
         ("a1 x9 b2 c3 d4", None, "the record at target offset 1 is not on the source"),
         ("a1 c3 b2 d4", None, "the record at source offset 1 is out of order, at target offset 2"),
         ("a1 x9 c3 d4", None, "source offset 1 and its copy at target offset 1 differ in key, value"),
@@ -157,7 +157,7 @@ def test_after_a_failover_an_application_may_have_deleted_a_key(has_other_writer
 def test_a_damaged_batch_is_not_compared():
     batch = build_batch([record("a1")])
     batch[-2] ^= 1
-    with pytest.raises(UnreadableBatch, match="partition 0 of orders, offset 0: .* checksum"):
+    with pytest.raises(UnreadableBatch, match=r"partition 0 of orders, offset 0: .* checksum"):
         LogCursor(iter([StoredBatch(memoryview(batch), read_header(batch), True)]), 0, 1, "partition 0 of orders")
 
 

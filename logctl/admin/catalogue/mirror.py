@@ -17,6 +17,7 @@ from logctl.admin.mirrors.listing import (
     ListedMirror,
     ListedMirrorTopic,
 )
+from logctl.admin.mirrors.verify_listing import VERIFIED_COPIES
 
 if TYPE_CHECKING:
     from logctl.admin.changes.operation import Unresolved
@@ -105,6 +106,31 @@ def translate(
     from logctl.admin.mirrors.translate import translate_offsets
 
     return translate_offsets(session, mirror, offsets)
+
+
+@read(VERIFIED_COPIES, example="--to new\n--to new --topic orders --partitions --strict")
+def verify(
+    session: Session,
+    mirror: _Mirror = None,
+    *,
+    source: _Source = None,
+    topics: _Topics = (),
+    partitions: Annotated[bool, Argument("Show a row for each partition.")] = False,
+    strict: Annotated[bool, Argument("Also fail if a record is not copied yet, or could not be compared.")] = False,
+) -> View:
+    """Compare the records of the source with their copies: key, value, headers, timestamp, order and offset map.
+
+    Reads both clusters up to the mirror's committed positions; the mirror may be running or failed over. Records that
+    retention or compaction has removed on one side are counted as not compared, and after compaction the newest record
+    of each key must agree. A difference is named by its offsets; no data of a record is printed. --timeout limits each
+    wait, not the whole comparison.
+
+    Exits with 0 if no difference was found, 1 if one was, 4 if a partition could not be read, and 6 if the copy of a
+    partition has stopped or has not begun.
+    """
+    from logctl.admin.mirrors.verify import verify_mirror
+
+    return verify_mirror(session, mirror, source, topics, by_partition=partitions, strict=strict)
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------
