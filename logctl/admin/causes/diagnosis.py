@@ -10,6 +10,7 @@ from logctl.admin.causes.brokers import broker_causes, down_brokers, quorum_caus
 from logctl.admin.causes.disks import disk_causes
 from logctl.admin.causes.evidence import Evidence, Unexplained, finding_text, severity_of
 from logctl.admin.causes.groups import group_causes
+from logctl.admin.causes.mirrors import mirror_causes
 from logctl.admin.causes.model import LEVELS, Cause, Kind
 from logctl.admin.causes.producer_quota import quota_causes
 from logctl.admin.causes.queries import query_causes
@@ -23,6 +24,7 @@ def causes_of(evidence: Evidence) -> list[Cause]:
     unexplained, down = Unexplained(evidence.findings), down_brokers(evidence.view)
     causes = [
         *query_causes(unexplained),
+        *mirror_causes(unexplained),
         *service_causes(unexplained),
         *findings.permission_causes(unexplained),
         *broker_causes(evidence, down, unexplained),

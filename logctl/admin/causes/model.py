@@ -24,12 +24,22 @@ Kind = Literal[
     "service-problem",
     "connector-failed",
     "query-stopped",
+    "mirror-stopped",
+    "mirror-behind",
     "service-unchecked",
     "uneven-brokers",
     "not-permitted",
 ]
 """In the order in which causes of equal severity are listed."""
-SERVICE_KINDS: Final = ("service-down", "service-problem", "connector-failed", "query-stopped", "service-unchecked")
+SERVICE_KINDS: Final = (
+    "service-down",
+    "service-problem",
+    "connector-failed",
+    "query-stopped",
+    "mirror-stopped",
+    "mirror-behind",
+    "service-unchecked",
+)
 Level = Literal["critical", "warning", "info"]
 LEVELS: Final[tuple[Level, ...]] = ("critical", "warning", "info")
 

@@ -1,8 +1,9 @@
-"""Health checks of the cluster's schema registry, Connect cluster and SQL service, and their causes.
+"""Health checks of the cluster's schema registry, Connect cluster, SQL service and mirrors, and their causes.
 
 These checks are not among `nodes.checks.CHECKS`, so no gate of a change or playbook depends on a service. A service is
 checked only if its address is known, or if it ran on this machine for the cluster and has died, has failed to
-start or reports a problem. Continuous queries are checked if the cluster lists the topic of their definitions.
+start or reports a problem. Continuous queries are checked if the cluster lists the topic of their definitions,
+and mirrors if it lists their control topics.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from logctl.admin.causes.evidence import Unexplained
+from logctl.admin.causes.mirrors import MIRROR_CHECK, mirror_findings
 from logctl.admin.causes.model import Cause, Level, cause, change_remedy, read_remedy
 from logctl.admin.causes.queries import SQL_CHECK, query_findings
 from logctl.admin.contexts.service_kinds import CONNECT, REGISTRY, LocalServiceDown, ServiceKind
@@ -23,6 +25,7 @@ from logctl.admin.wording import NEEDS_RIGHT
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, Cancelled, LogctlError, UsageError
+from logctl.mirror.names import mirror_names
 from logctl.sql.definitions import DEFINITIONS_TOPIC
 
 if TYPE_CHECKING:
@@ -31,7 +34,8 @@ if TYPE_CHECKING:
 
 _SQL: Final = ServiceKind(SQL_CHECK, "SQL service", prefix="", example_url="")
 """The service has no address: it reports through a topic."""
-SERVICE_CHECKS: Final = {"registry": REGISTRY, "connect": CONNECT, SQL_CHECK: _SQL}
+_MIRROR: Final = ServiceKind(MIRROR_CHECK, "mirror service", prefix="", example_url="")
+SERVICE_CHECKS: Final = {"registry": REGISTRY, "connect": CONNECT, SQL_CHECK: _SQL, MIRROR_CHECK: _MIRROR}
 _PATIENCE_S: Final = 5.0
 _LEAST_S: Final = 2.0
 """A service gets this long even if the brokers have used up the time."""
@@ -67,6 +71,8 @@ class HealthWithServices:
             share = deadline.at_most(_PATIENCE_S) if deadline.left_s >= _LEAST_S else Deadline(_LEAST_S)
             if name == SQL_CHECK:
                 found = _sql_findings(cluster, report, share, is_named=bool(self._named))
+            elif name == MIRROR_CHECK:
+                found = _mirror_findings(cluster, report, share, is_named=bool(self._named))
             else:
                 found = _findings(cluster, SERVICE_CHECKS[name], share)
             if found is not None:
@@ -96,6 +102,17 @@ def _sql_findings(
     local = _local_findings(cluster, _SQL)
     found = query_findings(cluster, deadline, is_named=is_named) if has_definitions else None
     return (local or None) if found is None else local + found
+
+
+def _mirror_findings(
+    cluster: Cluster, report: HealthReport, deadline: Deadline, *, is_named: bool
+) -> list[HealthFinding] | None:
+    """None: no mirror copies to the cluster. Finding that out costs no request, unless the check is named."""
+    topics = [topic.name for topic in cluster.refresh(deadline, None).topics] if is_named else report.view.topics
+    names, local = mirror_names(topics), _local_findings(cluster, _MIRROR)
+    if not (names or local or is_named):
+        return None
+    return local + mirror_findings(cluster, names, deadline, is_named=is_named)
 
 
 def _check(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> list[HealthFinding] | None:
@@ -228,8 +245,9 @@ def _service_cause(finding: HealthFinding, kind: ServiceKind) -> Cause:
     cannot_write = finding.sentence.startswith(_NO_WRITES)
     state = "cannot write" if cannot_write else "has a problem" if has_problem else "does not answer"
     title = f"The {kind.title} {state}"
-    if kind is _SQL and finding.subject.startswith(_LOCAL):  # another instance may run the queries
-        title = f"SQL service instance {finding.subject.removeprefix(_LOCAL)} {state if has_problem else 'is down'}"
+    if kind in (_SQL, _MIRROR) and finding.subject.startswith(_LOCAL):  # another instance may do the work
+        instance = f"{kind.title[0].upper()}{kind.title[1:]} instance {finding.subject.removeprefix(_LOCAL)}"
+        title = f"{instance} {state if has_problem else 'is down'}"
     return cause(
         "service-problem" if has_problem or cannot_write else "service-down",
         "warning",

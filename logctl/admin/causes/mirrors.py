@@ -1,0 +1,181 @@
+"""The health check `mirror`: mirrors into this cluster that do not copy, or copy too slowly, and their causes.
+
+Only the target is read: the findings rest on what the instances last reported.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from logctl.admin.causes.evidence import Unexplained, severity_of
+from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
+from logctl.admin.causes.retention import read_retention
+from logctl.admin.listings.cells import counted
+from logctl.admin.listings.units import duration_text
+from logctl.admin.nodes.checks import HealthFinding, Severity
+from logctl.admin.wording import NEEDS_RIGHT, listed
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.routing import Cluster
+from logctl.errors import AccessDenied, Cancelled, LogctlError
+from logctl.mirror.names import control_topic
+
+if TYPE_CHECKING:
+    from logctl.mirror.control import MirrorControl
+    from logctl.mirror.instance_status import InstanceStatus
+    from logctl.mirror.progress import PartitionStop
+
+MIRROR_CHECK: Final = "mirror"
+_MIRROR: Final = "mirror "
+_BEHIND_MS: Final = 300_000
+_NEAR_RETENTION_SHARE: Final = 0.75
+_RESUME: Final = "mirror resume"
+
+_STOPPED: Final = "copying has stopped in topic "
+_NOT_RUNNING: Final = "no instance is running"
+_AWAY: Final = "an instance cannot reach the "
+_NEAR_RETENTION: Final = "retention may soon delete uncopied records of topic "
+_BEHIND: Final = "the oldest uncopied record is "
+_EVENTS: Final[Mapping[str, tuple[Kind, str]]] = {
+    _NOT_RUNNING: ("mirror-stopped", "is not running"),
+    _AWAY: ("mirror-stopped", "waits for a cluster"),
+    _STOPPED: ("mirror-stopped", "has stopped partitions"),
+    _NEAR_RETENTION: ("mirror-behind", "is near the source's retention"),
+    _BEHIND: ("mirror-behind", "is behind"),
+    "": ("service-problem", "has a problem"),
+}
+"""The start of a finding's sentence -> the kind of its cause, and the end of the cause's title."""
+
+
+def mirror_findings(
+    cluster: Cluster, names: Iterable[str], deadline: Deadline, *, is_named: bool
+) -> list[HealthFinding]:
+    """A mirror that the user may not read is reported only if the check was asked for by name."""
+    findings = []
+    for name in names:
+        try:
+            findings += _read_findings(cluster, name, deadline)
+        except AccessDenied as error:
+            sentence, right = f"the check is not permitted: {error.message}", f"Read on topic {control_topic(name)}"
+            denied = _finding(name, sentence, NEEDS_RIGHT + right, Severity.INFO)
+            findings += [denied._replace(obstacle=error, missing_right=right)] if is_named else []
+        except Cancelled:
+            raise
+        except LogctlError as error:
+            findings.append(_finding(name, f"the check could not run: {error.message}", error.hint))
+    return findings
+
+
+def _read_findings(cluster: Cluster, name: str, deadline: Deadline) -> list[HealthFinding]:
+    """The source's retention is taken from the target's topics, whose settings follow the source's."""
+    from logctl.mirror.control import read_control
+
+    control = read_control(cluster, name, deadline)
+    if control.definition is None or control.phase.is_failed_over:
+        return []
+    time_ms = now_ms()
+    copies = {control.definition.target_topic(topic): topic for topic in _delays_ms(control, time_ms)}
+    rules = read_retention(cluster, copies, deadline) if copies else {}
+    retention_ms = {copies[copy]: rule.retention_ms for copy, rule in rules.items() if rule.deletes}
+    return findings_of_mirror(control, retention_ms, time_ms)
+
+
+def _finding(name: str, sentence: str, hint: str, severity: Severity = Severity.WARNING) -> HealthFinding:
+    return HealthFinding(MIRROR_CHECK, severity, _MIRROR + name, sentence, hint)
+
+
+def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], time_ms: int) -> list[HealthFinding]:
+    """Of a mirror that has not failed over. `retention_ms`: by source topic. Pure."""
+    name = control.name
+    running = [status for status in control.instances.values() if status.is_running(time_ms)]
+    findings = [] if running else [_not_running(name, control.instances.values(), time_ms)]
+    for side in sorted({status.away for status in running if status.away}):
+        hint = f"the mirror continues by itself when the {side} answers"
+        if side == "source":
+            hint += "; if the source is lost, run `logctl mirror failover --source-lost`"
+        findings.append(_finding(name, f"{_AWAY}{side} cluster", hint))
+    findings += _stop_findings(control)
+    findings += _delay_findings(name, _delays_ms(control, time_ms), retention_ms)
+    problems = dict.fromkeys(problem for status in running for problem in status.problems)
+    return findings + [_finding(name, f"{area}: {problem}", advice) for area, problem, advice in problems]
+
+
+def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -> HealthFinding:
+    reported_ms = max((status.updated_ms for status in instances), default=None)
+    since = "" if reported_ms is None else f"; the last report is {duration_text(max(0, time_ms - reported_ms))} old"
+    hint = f"start the mirror with `logctl mirror run`, or remove its state with `logctl mirror delete {name}`"
+    return _finding(name, _NOT_RUNNING + since, hint)
+
+
+def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
+    """A finding for each topic and cause."""
+    stops: dict[tuple[str, str], dict[int, PartitionStop]] = {}
+    for (topic, number), status in sorted(control.partitions.items()):
+        if status.stop is not None:
+            stops.setdefault((topic, status.stop.cause.value), {})[number] = status.stop
+    for (topic, _), by_number in stops.items():
+        first = next(iter(by_number.values()))
+        where = f"{topic} ({'partition' if len(by_number) == 1 else 'partitions'} {listed(by_number)})"
+        hint = first.advice
+        if first.resumed is not None and _RESUME not in hint:
+            hint += f"; or accept the loss with `logctl {_RESUME} {topic}`"
+        yield _finding(control.name, f"{_STOPPED}{where}: {first.problem}", hint)._replace(partitions=len(by_number))
+
+
+def _delays_ms(control: MirrorControl, time_ms: int) -> dict[str, int]:
+    """By topic, the age of the oldest record that was not copied at the last report."""
+    delays_ms: dict[str, int] = {}
+    for (topic, _), status in sorted(control.partitions.items()):
+        if status.oldest_uncopied_ms is not None and status.oldest_uncopied_ms >= 0:
+            delays_ms[topic] = max(delays_ms.get(topic, 0), time_ms - status.oldest_uncopied_ms)
+    return delays_ms
+
+
+def _delay_findings(name: str, delays_ms: Mapping[str, int], retention_ms: Mapping[str, int]) -> list[HealthFinding]:
+    findings = []
+    for topic, delay_ms in delays_ms.items():
+        if 0 <= (limit_ms := retention_ms.get(topic, -1)) * _NEAR_RETENTION_SHARE <= delay_ms:
+            figures = f"the oldest is {duration_text(delay_ms)} old, and retention.ms is {duration_text(limit_ms)}"
+            hint = f"raise retention.ms of {topic} on the source cluster until the mirror has caught up"
+            findings.append(_finding(name, f"{_NEAR_RETENTION}{topic}: {figures}", hint))
+    if late := sorted((topic for topic in delays_ms if delays_ms[topic] >= _BEHIND_MS), key=lambda t: -delays_ms[t]):
+        sentence = f"{_BEHIND}{duration_text(delays_ms[late[0]])} old; {counted(len(late), 'topic')} behind: "
+        hint = "if the delay grows, raise --rate or start another instance of `logctl mirror run`"
+        findings.append(_finding(name, sentence + listed(late), hint, Severity.INFO))
+    return findings
+
+
+def mirror_causes(unexplained: Unexplained) -> Iterator[Cause]:
+    """A cause for each mirror and kind of event. Pure."""
+    events: dict[tuple[str, str], list[HealthFinding]] = {}
+    for finding in unexplained.take(_is_of_mirror):
+        start = next(start for start in _EVENTS if finding.sentence.startswith(start))
+        events.setdefault((finding.subject, start), []).append(finding)
+    for (subject, start), found in events.items():
+        name, (kind, event) = subject.removeprefix(_MIRROR), _EVENTS[start]
+        yield cause(
+            kind,
+            severity_of(found),
+            subject,
+            f"Mirror {name} {event}",
+            found[0].sentence,
+            hint=found[0].hint,
+            effects=[finding.sentence for finding in found[1:]],
+            remedies=_remedies(name, start, found),
+            variant=event,
+        )
+
+
+def _is_of_mirror(finding: HealthFinding) -> bool:
+    return finding.check == MIRROR_CHECK and finding.subject.startswith(_MIRROR) and finding.obstacle is None
+
+
+def _remedies(name: str, start: str, found: Sequence[HealthFinding]) -> list[Remedy]:
+    if not start:
+        return [read_remedy("list the mirrors", ["mirror", "list"])]
+    remedies = [read_remedy("show the mirror's status", ["mirror", "status", name])]
+    if start == _STOPPED:
+        resumable = (finding.sentence for finding in found if _RESUME in finding.hint)
+        if topics := list(dict.fromkeys(sentence.removeprefix(_STOPPED).split()[0] for sentence in resumable)):
+            remedies.append(change_remedy("accept the loss and continue", _RESUME, topics=topics, mirror=name))
+    return remedies
