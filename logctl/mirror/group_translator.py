@@ -13,7 +13,7 @@ from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_records import GroupRecord
 from logctl.mirror.group_rules import GroupTranslation, original_topic
 from logctl.mirror.offset_map import Accuracy, OffsetTranslator, Translation
-from logctl.mirror.opposite import OppositeMirror, find_opposite
+from logctl.mirror.opposite_map import OppositeMap, find_opposite
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.wire.primitives import ZERO_UUID
 
@@ -26,7 +26,7 @@ class GroupTranslator:
         self._target = target
         self._definition = definition
         self._map = OffsetTranslator(target, definition.name)
-        self._opposite: OppositeMirror | None = None
+        self._opposite: OppositeMap | None = None
         self._source_ids: dict[str, bytes] | None = None
         """None while the source is not read."""
         self._target_ids: dict[str, bytes] = {}
@@ -109,9 +109,9 @@ class GroupTranslator:
         """Whether the source's offset names a record of the log that was copied."""
         stop = self._truncations.get(found.partition)
         cut = None if stop is None else stop.resumed
-        if cut and cut.target_offset == position.target_offset:
-            if cut.source_offset < min(position.source_offset, found.source_offset):
-                return False
+        is_stopped = cut is not None and cut.target_offset == position.target_offset
+        if cut and is_stopped and cut.source_offset < min(position.source_offset, found.source_offset):
+            return False
         return _is_same(position.source_topic_id, (self._source_ids or {}).get(found.partition[0]))
 
     def _lookup(self, found: GroupTranslation, position: CopyPosition) -> Translation | None:

@@ -16,7 +16,7 @@ from logctl.mirror.names import mirror_names
 from logctl.mirror.offset_map import Accuracy, OffsetTranslator, Translation
 
 
-class OppositeMirror:
+class OppositeMap:
     """Partitions are named as on this mirror's target, which is the opposite mirror's source."""
 
     def __init__(self, source: Cluster, name: str) -> None:
@@ -59,10 +59,10 @@ class OppositeMirror:
 
 def find_opposite(
     source: Cluster, target_id: str | None, definition: MirrorDefinition, deadline: Deadline
-) -> OppositeMirror | None:
+) -> OppositeMap | None:
     names = [definition.reverses] if definition.reverses else []
     for name in names or mirror_names(topic.name for topic in source.refresh(deadline, None).topics):
-        opposite = OppositeMirror(source, name)
+        opposite = OppositeMap(source, name)
         found = opposite.read_definition(deadline)
         if found is None or found.source_cluster_id != target_id or found.has_prefix != definition.has_prefix:
             continue
