@@ -97,7 +97,7 @@ def decompress(codec: int, data: Buffer, limit_bytes: int = DEFAULT_LIMIT_BYTES)
 def _compress_lz4(data: Buffer, level: int | None) -> bytes:
     """Without a level the fast compressor, as in Kafka's clients: cramjam's default takes five times as long."""
     compressor = cramjam.lz4.Compressor(level or 0, content_checksum=False, block_linked=False)
-    compressor.compress(data)
+    compressor.compress(bytes(data))
     return bytes(compressor.finish())
 
 

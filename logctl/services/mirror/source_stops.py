@@ -1,0 +1,127 @@
+"""The reasons for which a source partition cannot be read on, each with its advice and the position behind the loss.
+
+A stop has the same text for as long as its loss is the same: an operator's acceptance applies to an equal stop only.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logctl.client.positions import TopicPartition
+from logctl.mirror.definition import MirroredTopic
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+from logctl.services.mirror.batches_rewriter import DamagedRecords, OversizedRecord
+
+TOMBSTONES_GIVEN_UP: Final = 0
+"""As `caught_up_ms`: the operator has accepted the loss of tombstones, until the copy reaches the source's end."""
+
+
+def records_expired(partition: TopicPartition, position: CopyPosition, first_offset: int) -> PartitionStop:
+    return PartitionStop(
+        StopCause.RECORDS_EXPIRED,
+        f"the source deleted {_offsets(position.source_offset, first_offset)} of {_named(partition)} before the mirror "
+        "had read that far",
+        f"raise the source topic's retention, then {_resume(partition)} to continue at offset {first_offset}",
+        _skipped_to(position, first_offset, -1),
+    )
+
+
+def tombstones_expired(partition: TopicPartition, position: CopyPosition, retention_ms: int) -> PartitionStop:
+    return PartitionStop(
+        StopCause.TOMBSTONES_EXPIRED,
+        f"the source has compacted {_named(partition)} beyond offset {position.source_offset}, and the mirror may have "
+        f"been behind for longer than delete.retention.ms ({retention_ms}): the target may keep keys that the source "
+        "has deleted",
+        f"{_resume(partition)} to continue, and `logctl mirror verify` to find such keys",
+        position._replace(caught_up_ms=TOMBSTONES_GIVEN_UP),
+    )
+
+
+def recreated(partition: TopicPartition, position: CopyPosition, topic_id: bytes) -> PartitionStop:
+    return PartitionStop(
+        StopCause.SOURCE_RECREATED,
+        f"topic {partition[0]} was deleted and created again on the source; partition {partition[1]} of the earlier "
+        f"topic was copied up to offset {position.source_offset}",
+        f"{_resume(partition)} to append the new topic's records to those of the earlier topic",
+        position._replace(source_topic_id=topic_id, source_offset=0, source_epoch=-1, caught_up_ms=-1),
+    )
+
+
+def truncated(partition: TopicPartition, position: CopyPosition, end_offset: int, *, is_exact: bool) -> PartitionStop:
+    """`is_exact`: the logs are known to be equal below `end_offset`."""
+    end_offset = min(end_offset, position.source_offset)
+    if is_exact:
+        lost = f"{_offsets(end_offset, position.source_offset)}, which the mirror had read"
+    else:
+        lost = f"records that the mirror had read; the logs differ from offset {end_offset} on, or from an earlier one"
+    return PartitionStop(
+        StopCause.SOURCE_TRUNCATED,
+        f"{_named(partition)} was truncated on the source and has lost {lost}",
+        f"{_resume(partition)} to continue at offset {end_offset}; the target keeps the records that the source lost",
+        position._replace(source_offset=end_offset, source_epoch=-1),
+    )
+
+
+def deleted(partition: TopicPartition) -> PartitionStop:
+    return PartitionStop(
+        StopCause.SOURCE_DELETED,
+        f"{_named(partition)} no longer exists on the source",
+        f"the target keeps its copy; restart the mirror with `--exclude {partition[0]}` if the deletion was intended",
+    )
+
+
+def not_authorized(partition: TopicPartition) -> PartitionStop:
+    return PartitionStop(
+        StopCause.NOT_AUTHORIZED,
+        f"the source does not allow the mirror to read topic {partition[0]}",
+        f"grant the mirror's user READ on topic {partition[0]} on the source; copying then continues",
+    )
+
+
+def damaged(partition: TopicPartition, position: CopyPosition, fault: DamagedRecords) -> PartitionStop:
+    return PartitionStop(
+        StopCause.SOURCE_DAMAGED,
+        f"the batch at offset {fault.offset} of {_named(partition)} cannot be read on the source: {fault.reason}",
+        f"make an undamaged replica the leader (`logctl record verify {partition[0]}` lists damaged batches), or "
+        f"{_resume(partition)} to skip {_offsets(fault.offset, fault.next_offset)}",
+        _skipped_to(position, fault.next_offset, fault.source_epoch),
+    )
+
+
+def unreadable(partition: TopicPartition, position: CopyPosition) -> PartitionStop:
+    """The broker itself has found the damage, and sends no batch."""
+    return PartitionStop(
+        StopCause.SOURCE_DAMAGED,
+        f"the source's leader reports a corrupt log at offset {position.source_offset} of {_named(partition)}",
+        "make an undamaged replica the leader, or repair the log; copying then continues",
+    )
+
+
+def too_large(
+    partition: TopicPartition, position: CopyPosition, topic: MirroredTopic, fault: OversizedRecord
+) -> PartitionStop:
+    return PartitionStop(
+        StopCause.RECORD_TOO_LARGE,
+        f"the record at offset {fault.offset} of {_named(partition)} needs a batch of {fault.size_bytes} bytes, but "
+        f"max.message.bytes of {topic.target} on the target is {topic.max_batch_bytes}",
+        f"run `logctl config set --topic {topic.target} max.message.bytes={fault.size_bytes}` on the target, or "
+        f"{_resume(partition)} to skip the record",
+        _skipped_to(position, fault.offset + 1, fault.source_epoch),
+    )
+
+
+def _skipped_to(position: CopyPosition, offset: int, epoch: int) -> CopyPosition:
+    skipped = position.skipped + offset - position.source_offset
+    return position._replace(source_offset=offset, source_epoch=epoch, skipped=skipped)
+
+
+def _named(partition: TopicPartition) -> str:
+    return f"partition {partition[1]} of {partition[0]}"
+
+
+def _offsets(first: int, end: int) -> str:
+    return f"offset {first}" if end == first + 1 else f"offsets {first} to {end - 1}"
+
+
+def _resume(partition: TopicPartition) -> str:
+    return f"run `logctl mirror resume {partition[0]}`"

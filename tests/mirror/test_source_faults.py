@@ -1,0 +1,130 @@
+"""The source reader against brokers that are older, or answer as no real node does on request."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from support.scripted import ScriptedCluster
+from support.scripted_logs import ScriptedLogs
+from support.source_logs import TOPIC, start_at
+from support.source_readings import Reading
+
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.routing import Cluster
+from logctl.mirror.progress import StopCause
+from logctl.services.mirror.source_reader import SourceReader
+from logctl.wire import errors
+from logctl.wire.messages.fetch import FetchResponse
+from logctl.wire.messages.offset_for_leader_epoch import (
+    EpochEndOffset,
+    OffsetForLeaderEpochResponse,
+    OffsetForLeaderTopicResult,
+)
+
+
+@pytest.fixture
+def logs() -> Iterator[ScriptedLogs]:
+    """One partition with three records, on broker 1 of two. The brokers grant no fetch session."""
+    with ScriptedCluster(1, 2, topics={"t": [1]}) as cluster:
+        logs = ScriptedLogs(cluster)
+        logs.partitions[0].add(b"a", b"b", b"c", leader_epoch=4)
+        yield logs
+
+
+@pytest.fixture
+def read(logs: ScriptedLogs) -> Iterator[Reading]:
+    with Client(parse_addresses(logs.cluster.bootstrap)) as client:
+        cluster = Cluster(client)
+        yield Reading(SourceReader(cluster, {("t", 0): (TOPIC, start_at())}), cluster)
+
+
+def answer_epochs(logs: ScriptedLogs, epoch: int, end_offset: int) -> None:
+    def answer(request: Any, version: int) -> OffsetForLeaderEpochResponse:
+        ends = [EpochEndOffset(errors.NONE, 0, epoch, end_offset)]
+        return OffsetForLeaderEpochResponse(topics=[OffsetForLeaderTopicResult("t", ends)])
+
+    logs.cluster.answer("OffsetForLeaderEpoch", answer)
+
+
+def values(read: Reading) -> list[bytes | None]:
+    return [record.value for record in read.records()]
+
+
+@pytest.mark.parametrize(
+    "trouble",
+    [
+        errors.NOT_LEADER_OR_FOLLOWER,
+        errors.UNKNOWN_SERVER_ERROR,
+        lambda: None,
+        lambda: FetchResponse(error_code=errors.FETCH_SESSION_ID_NOT_FOUND),
+        lambda: FetchResponse(throttle_time_ms=1),
+    ],
+    ids=["moved", "server error", "hung up", "session evicted", "quota"],
+)
+def test_a_passing_error_loses_no_record(logs: ScriptedLogs, read: Reading, trouble: Any) -> None:
+    logs.troubles.append(trouble)
+    read.until_offset(3)
+    assert (values(read), read.stops, read.reader.away) == ([b"a", b"b", b"c"], [], None)
+
+
+@pytest.mark.parametrize(
+    ("code", "cause"),
+    [(errors.TOPIC_AUTHORIZATION_FAILED, StopCause.NOT_AUTHORIZED), (errors.CORRUPT_MESSAGE, StopCause.SOURCE_DAMAGED)],
+)
+def test_a_refusal_stops_until_its_cause_ends(logs: ScriptedLogs, read: Reading, code: int, cause: StopCause) -> None:
+    logs.troubles.append(code)
+    stop = read.until_stop()
+    assert (stop.cause, stop.resumed, read.events) == (cause, None, [])
+    read.reader.seek(("t", 0), start_at())
+    read.until_offset(3)
+
+
+def test_a_partition_without_a_leader_is_reported_and_read_from_the_next_leader(
+    logs: ScriptedLogs, read: Reading
+) -> None:
+    logs.cluster.topics["t"] = [-1]
+    read.until(lambda: read.reader.away)
+    assert read.reader.away.message == "partition 0 of t has no leader"
+    logs.cluster.topics["t"] = [2]
+    read.until_offset(3)
+    assert (logs.cluster.brokers[1].count("Fetch"), read.reader.away) == (0, None)
+
+
+def test_a_broker_that_fetches_by_name_and_checks_no_epochs_is_read(logs: ScriptedLogs, read: Reading) -> None:
+    logs.cluster.brokers[1].versions["Fetch"] = (4, 11)
+    read.reader.seek(("t", 0), start_at(1)._replace(source_epoch=4))
+    read.until_offset(3)
+    assert values(read) == [b"b", b"c"]
+
+
+@pytest.mark.parametrize(
+    ("epoch", "end_offset", "resumed_at", "problem"),
+    [(4, 1, 1, "has lost offset 1,"), (3, 3, 2, "from offset 2 on, or from an earlier one")],
+)
+def test_a_leader_with_another_history_is_not_read(
+    logs: ScriptedLogs, read: Reading, epoch: int, end_offset: int, resumed_at: int, problem: str
+) -> None:
+    answer_epochs(logs, epoch, end_offset)
+    read.reader.seek(("t", 0), start_at(2)._replace(source_epoch=4))
+    stop = read.until_stop()
+    assert (stop.cause, stop.resumed.source_offset, read.events) == (StopCause.SOURCE_TRUNCATED, resumed_at, [])
+    assert problem in stop.problem
+
+
+@pytest.mark.parametrize("epoch", [-1, 4])
+def test_a_position_beyond_the_end_is_a_truncation(logs: ScriptedLogs, read: Reading, epoch: int) -> None:
+    answer_epochs(logs, -1, -1)
+    read.reader.seek(("t", 0), start_at(9)._replace(source_epoch=epoch))
+    stop = read.until_stop()
+    assert (stop.cause, stop.resumed.source_offset) == (StopCause.SOURCE_TRUNCATED, 3)
+
+
+def test_an_empty_response_below_the_end_skips_nothing(logs: ScriptedLogs, read: Reading) -> None:
+    log = logs.partitions[0]
+    withheld, log.batches = log.batches, []
+    read.until(lambda: logs.cluster.brokers[1].count("Fetch") >= 3)
+    log.batches = withheld
+    read.until_offset(3)
+    assert values(read) == [b"a", b"b", b"c"]
