@@ -144,22 +144,26 @@ def failover(
     source_lost: Annotated[
         bool, Argument("Fail over without the source, and give up the records that have not been copied.")
     ] = False,
+    quiet_period: Annotated[
+        str | None, Argument("Refuse if the source receives a record within this time. Default: 2s.", "DURATION")
+    ] = None,
 ) -> Unresolved:
     """Stop a mirror for good, and move the consumer groups to the target.
 
     Stop the source's producers and consumers first. The command waits until every record has been copied, stops the
-    mirror, commits each group's translated offsets, and applies the settings and ACLs that were held back. With
-    --source-lost it does not wait, and reports for each group which records may be read again or are lost.
+    mirror, commits each group's translated offsets, and applies the settings and ACLs that were held back. While it
+    waits, --timeout limits the time without progress. With --source-lost it does not wait, and reports for each group
+    how many records may be read again or are lost. A repeated command completes an interrupted failover.
     """
     from logctl.admin.mirrors.failover import FailOverMirror
 
-    return FailOverMirror(mirror, source, source_lost)
+    return FailOverMirror(mirror, source, source_lost, quiet_period)
 
 
 @change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})
 def resume(
     topics: Annotated[
-        tuple[str, ...], Argument("Source topics, or some of their partitions: orders:0,3.", "TOPIC[:PARTITIONS]")
+        tuple[str, ...], Argument("Source topics, or some of their partitions: orders:0,3.", "TOPIC[:0,1]")
     ],
     *,
     mirror: _MirrorOption = None,

@@ -233,6 +233,7 @@ MODULES: Final = {
     "subject": "logctl.admin.schemas.delete",
     "registry": "logctl.admin.schemas.settings",
     "definition": "logctl.admin.sql.definition_actions",
+    "mirror": "logctl.admin.mirrors.actions",
     "rows": "logctl.admin.sql.insert_values",
     "vote": "logctl.admin.remote.votes",
     "certificate": "logctl.admin.remote.renewal",

@@ -85,12 +85,15 @@ def rule(plan: Plan, facts: Facts) -> Ruling:
 def name_of(plan: Plan, context: str | None) -> str:
     """What confirms the plan when it is typed: the name of its resource, or of the context when there are several."""
     resources: Sequence[Resource] = [change.resource for change in plan.changes]
+    resources = [one for one in resources if one.kind == "mirror-failover"] or resources
     names = list(dict.fromkeys(_short(one) for one in resources))
     return names[0] if len(names) == 1 else context or "yes"
 
 
 def _short(resource: Resource) -> str:
-    """Of a node that is started or restarted its id, without its log directory."""
+    """Of a node that is started or restarted its id, without its log directory; of a part of a mirror, the mirror."""
+    if resource.kind.startswith("mirror-"):
+        return resource.name.partition("/")[0]
     return (
         resource.name.partition("@")[0]
         if resource.kind in ("restart", "process", "service", "engine")

@@ -15,6 +15,8 @@ from logctl.admin.changes.state_check import flat
 from logctl.admin.listings.columns import Column
 from logctl.admin.listings.text import neutral
 
+_SHOWN_BY_STEPS: Final = ("connector", "mirror", "mirror-failover", "mirror-group", "mirror-stop")
+
 
 class _Table(NamedTuple):
     """How changes of a kind are shown together. `rows` is empty for a change that the table has no room for."""
@@ -44,7 +46,7 @@ def preview(plan: Plan) -> Preview:
     named = {word.rstrip(",:") for step in plan.steps for word in step.sentence.split()}
     for change in plan.changes:
         kind = change.resource.kind
-        if change.before == change.after or BY_STEP in (change.after or {}) or kind == "connector":
+        if change.before == change.after or BY_STEP in (change.after or {}) or kind in _SHOWN_BY_STEPS:
             continue  # only the steps show what happens to these
         tabled = _TABLES[kind].rows(change) if kind in _TABLES else []
         if tabled:

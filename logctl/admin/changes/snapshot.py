@@ -104,6 +104,10 @@ OBSERVERS: Final = {
     "table": "logctl.admin.sql.definition_plans:observe_tables",
     "query": "logctl.admin.sql.definition_plans:observe_queries",
     "flink-job": "logctl.admin.sql.definition_plans:observe_jobs",
+    "mirror": "logctl.admin.mirrors.states:observe_mirrors",
+    "mirror-failover": "logctl.admin.mirrors.states:observe_failovers",
+    "mirror-group": "logctl.admin.mirrors.states:observe_groups",
+    "mirror-stop": "logctl.admin.mirrors.states:observe_stops",
 }
 """Kind of resource -> module:function that looks at resources of it."""
 
@@ -135,6 +139,10 @@ SHOWN_BY: Final = {
     "table": "sql 'SHOW TABLES'",
     "query": "query list",
     "flink-job": "query list",
+    "mirror": "mirror list",
+    "mirror-failover": "mirror list",
+    "mirror-group": "mirror groups",
+    "mirror-stop": "mirror status",
 }
 """Kind of resource -> the command that shows it; settings for every other kind."""
 

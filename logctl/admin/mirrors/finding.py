@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import TYPE_CHECKING, NamedTuple
+from contextlib import ExitStack, contextmanager
+from typing import Final, NamedTuple
 
-from logctl.admin.contexts.session import Session, session_with
+from logctl.admin.contexts.session import FrontEnd, Session, session_with
 from logctl.admin.contexts.target import approach, named_cluster
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import OperationFailed, UsageError
+from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
+from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.names import check_mirror_name, mirror_names
 
-if TYPE_CHECKING:
-    from logctl.mirror.control import MirrorControl
+_CONNECT_S: Final = 5.0
 
 
 class FoundMirror(NamedTuple):
@@ -32,8 +32,6 @@ def names_of_mirrors(cluster: Cluster, deadline: Deadline) -> list[str]:
 
 def read_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMirror:
     """Raises OperationFailed if the mirror has state topics but no definition."""
-    from logctl.mirror.control import read_control
-
     control = read_control(cluster, name, deadline)
     if control.definition is None:
         raise OperationFailed(
@@ -65,6 +63,10 @@ def find_mirror(session: Session, name: str | None) -> FoundMirror:
     return read_mirror(session.cluster, mirror_name(session, name), session.deadline)
 
 
+class OtherSourceCluster(UsageError):
+    """The cluster that answers is not the mirror's source."""
+
+
 @contextmanager
 def open_source(
     session: Session, definition: MirrorDefinition, source: str | None = None, connect_s: float | None = None
@@ -74,22 +76,67 @@ def open_source(
 
     Raises UsageError for an unknown context or another cluster, and the errors of a connection.
     """
-    word = source or definition.source
-    target = named_cluster(word)
+    with _source_session(definition, source, session.timeout_s, session.front_end) as opened:
+        deadline = session.deadline if connect_s is None else session.deadline.at_most(connect_s)
+        _check_cluster_id(opened.cluster, definition, source, deadline)
+        yield opened._replace(deadline=session.deadline)
+
+
+class _OpenSource(ExitStack):
+    cluster: Cluster
+
+
+def source_cluster(target: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline) -> Cluster:
+    """As `open_source`, for the actions of a plan and for repeated reads. The connections stay open until the target's
+    session ends, so a password is asked for once."""
+    key = f"mirror source {source or definition.source}"
+    if key not in target.services:
+        opened, front_end = _OpenSource(), FrontEnd(target.ask_operator, target.warn_operator)
+        session = opened.enter_context(_source_session(definition, source, deadline.timeout_s, front_end))
+        opened.cluster, target.services[key] = session.cluster, opened
+    cluster: Cluster = target.services[key].cluster
+    _check_cluster_id(cluster, definition, source, deadline)
+    return cluster
+
+
+def reachable_source(session: Session, mirror: FoundMirror, source: str | None) -> Cluster | None:
+    """For reads: None, with a warning, if the source does not answer soon or this machine has no access to it."""
+    patience = session.deadline.at_most(min(_CONNECT_S, session.deadline.left_s / 3))
     try:
-        found = approach(target, session.front_end.ask)
+        return source_cluster(session.cluster, mirror.definition, source, patience)
+    except OtherSourceCluster:
+        raise
+    except (AccessDenied, UsageError) as error:
+        if source is not None:
+            raise
+        reason = f"{error.message}; name a context for the source with --from"
+    except (DeadlineExceeded, Unreachable) as error:
+        reason = error.message
+    session.front_end.warn(f"the figures of mirror {mirror.name} are those of its last report: {reason}")
+    return None
+
+
+@contextmanager
+def _source_session(
+    definition: MirrorDefinition, source: str | None, timeout_s: float, front_end: FrontEnd
+) -> Iterator[Session]:
+    target = named_cluster(definition.source if source is None else source)
+    try:
+        found = approach(target, front_end.ask)
     except UsageError as error:
         if source:
             raise
         message = f"cannot open the source of mirror {definition.name}: {error.message}"
         raise UsageError(message, "name the source with --from") from None
-    with session_with(found, target, session.timeout_s, session.front_end) as opened:
-        deadline = session.deadline if connect_s is None else session.deadline.at_most(connect_s)
-        cluster_id = opened.cluster.refresh(deadline).cluster_id
-        if cluster_id != definition.source_cluster_id:
-            raise UsageError(
-                f"{word} is cluster {cluster_id}, but the source of mirror {definition.name} is cluster "
-                f"{definition.source_cluster_id}",
-                "name the source with --from",
-            )
-        yield opened._replace(deadline=session.deadline)
+    with session_with(found, target, timeout_s, front_end) as opened:
+        yield opened
+
+
+def _check_cluster_id(cluster: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline) -> None:
+    cluster_id = cluster.refresh(deadline).cluster_id
+    if cluster_id != definition.source_cluster_id:
+        raise OtherSourceCluster(
+            f"{source or definition.source} is cluster {cluster_id}, but the source of mirror {definition.name} is "
+            f"cluster {definition.source_cluster_id}",
+            "name the source with --from; if the source no longer exists, use --source-lost",
+        )

@@ -60,10 +60,11 @@ class ListedMirrorGroup(TypedDict):
     source_offset: Annotated[int, "the group's committed offset on the source"]
     read_ms: Annotated[int | None, "when that offset was read"]
     translated_offset: Annotated[int | None, "the offset of the same record on the target"]
+    accuracy: Annotated[str | None, "exact, ahead (of the copy) or before_map (older than the oldest copied record)"]
     target_offset: Annotated[int | None, "the group's committed offset on the target"]
     source_state: str | None
     target_state: str | None
-    verdict: Annotated[str, "whether the target's offset is current, or why it is not"]
+    verdict: Annotated[str, "in_sync, move (due to be moved), active_on_target, foreign_offset or not_translated"]
 
 
 class TranslatedOffset(TypedDict):
@@ -141,6 +142,7 @@ MIRROR_GROUPS: Final = Listing(
         plain("PARTITION", "partition", number=True),
         plain("SOURCE-OFFSET", "source_offset", number=True),
         plain("TRANSLATED", "translated_offset", number=True),
+        plain("ACCURACY", "accuracy", spare=USEFUL),
         plain("TARGET-OFFSET", "target_offset", number=True),
         plain("SOURCE-STATE", "source_state", spare=USEFUL),
         plain("TARGET-STATE", "target_state", spare=DETAIL),

@@ -89,6 +89,9 @@ ACTIONS: Final = {
     "query restart": "definition.edit definition.submit_job definition.stop_job",
     "query pause": "definition.pause",
     "query resume": "definition.resume",
+    "mirror failover": "mirror.stop mirror.move_groups mirror.complete",
+    "mirror resume": "mirror.resume",
+    "mirror delete": "mirror.delete",
     "sql": "definition.edit definition.pause definition.resume definition.submit_job definition.stop_job rows.insert",
     "state apply": (
         "topic.create topic.add_partitions topic.delete config.change acl.grant acl.revoke quota.change user.set "

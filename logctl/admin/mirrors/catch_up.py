@@ -1,0 +1,162 @@
+"""The conditions of a planned failover: the source is quiet, and the target has all of its committed records."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final, NamedTuple
+
+from logctl.admin.changes.executor import Progressed
+from logctl.admin.listings.cells import counted
+from logctl.admin.mirrors.backlog import first_with_records
+from logctl.admin.mirrors.finding import FoundMirror
+from logctl.admin.mirrors.partition_progress import (
+    LogBounds,
+    Positions,
+    known_partitions,
+    partition_label,
+    read_bounds,
+    read_source_logs,
+    running_statuses,
+    source_fault,
+)
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.errors import Cancelled, OperationFailed
+from logctl.mirror.control import ControlReader, MirrorControl, running_instances
+from logctl.mirror.offset_map import OffsetTranslator
+from logctl.mirror.progress import PartitionStop, StopCause
+
+_POLL_S: Final = 0.25
+_WITHOUT_SOURCE: Final = "to give up the records that are not copied, use --source-lost"
+
+
+class FailoverRefused(OperationFailed):
+    """A failover now would lose or repeat records."""
+
+
+class CatchUpState(NamedTuple):
+    """`pending`: why the failover has to wait, with a `hint`; empty if it need not. `lag`: in offsets. `deleted`:
+    topics that only the target still has."""
+
+    pending: str
+    hint: str
+    lag: int
+    current_partitions: int
+    partitions: int
+    deleted: frozenset[str]
+
+
+class CatchUp:
+    """Each `check` compares the source's ends with those of the first check."""
+
+    def __init__(self, source: Cluster, target: Cluster, mirror: FoundMirror) -> None:
+        self._source = source
+        self._target = target
+        self._mirror = mirror
+        self._control = ControlReader(target, mirror.name)
+        self._translator = OffsetTranslator(target, mirror.name)
+        self._first_bounds: Mapping[TopicPartition, LogBounds] | None = None
+
+    def wait(self, quiet_s: float, deadline: Deadline) -> Iterator[Progressed]:
+        """Until nothing is pending and `quiet_s` have passed. The timeout applies to the time without progress."""
+        patience, least_lag, quiet = Deadline(deadline.timeout_s), None, None
+        while True:
+            deadline.renew()
+            was_quiet = quiet is not None and quiet.expired
+            state = self.check(deadline)
+            quiet = quiet or Deadline(quiet_s)
+            if was_quiet and not state.pending:
+                return
+            if least_lag is None or state.lag < least_lag:
+                least_lag = state.lag
+                patience.renew()
+            if state.pending and patience.expired:
+                raise self.refusal(f"{state.pending}, and nothing was copied {patience.limit}", state.hint)
+            yield Progressed("partition", state.current_partitions, state.partitions)
+            deadline.pause(_POLL_S if state.pending else min(_POLL_S, quiet.left_s))
+            if deadline.cancelled:
+                raise Cancelled("cancelled: the mirror has not been stopped")
+
+    def check(self, deadline: Deadline, *, is_fenced: bool = False) -> CatchUpState:
+        """Raises FailoverRefused where waiting does not help, and the errors of both clusters."""
+        control = self._control.read(deadline)
+        self._translator.refresh(deadline, settled=is_fenced)
+        positions, mirror = self._translator.positions(), self._mirror._replace(control=control)
+        known = known_partitions(mirror, positions)
+        logs = read_source_logs(self._source, self._target, mirror.definition, known, deadline)
+        for failure in logs.failures.values():
+            raise failure
+        positions = {**logs.first_positions, **positions}
+        is_running = not is_fenced and bool(
+            running_statuses(control) or running_instances(self._target, mirror.name, deadline)
+        )
+        self._refuse_stops(control, positions, logs.bounds, is_running)
+        self._refuse_growth(logs.bounds, deadline)
+        spans = {
+            partition: (start, bounds.stable)
+            for partition, bounds in logs.bounds.items()
+            if (start := bounds.copy_start(positions.get(partition))) < bounds.stable
+        }
+        pending, hint = self._check_copies(positions, logs.bounds, deadline), "see `logctl mirror status`"
+        if not pending and (behind := first_with_records(self._source, spans, deadline)):
+            pending = f"{partition_label(behind)} has records that are not copied"
+        if pending and not is_running:
+            reason = pending if is_fenced else f"{pending}, and no instance of the mirror runs"
+            raise self.refusal(reason, f"start `logctl mirror run`; {_WITHOUT_SOURCE}")
+        if unstable := next((one for one, bounds in logs.bounds.items() if bounds.stable < bounds.end), None):
+            pending = f"a transaction is open in {partition_label(unstable)} on the source"
+            hint = "end the transaction; `logctl txn producers --open` on the source shows its producer"
+        lag = sum(end - start for start, end in spans.values())
+        return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), logs.deleted)
+
+    def refusal(self, reason: str, hint: str) -> FailoverRefused:
+        return FailoverRefused(f"cannot fail over mirror {self._mirror.name}: {reason}", hint)
+
+    def _refuse_stops(
+        self, control: MirrorControl, positions: Positions, logs: Mapping[TopicPartition, LogBounds], is_running: bool
+    ) -> None:
+        """A running instance may have passed the positions that were read, so only its own reports count."""
+        stops: list[PartitionStop] = []
+        for partition, bounds in sorted(logs.items()):
+            stop = control.partitions[partition].stop if partition in control.partitions else None
+            if stop is None or stop.cause is StopCause.SOURCE_DELETED:
+                stop = source_fault(partition, positions.get(partition), bounds)
+                stop = None if stop and is_running and stop.cause is StopCause.RECORDS_EXPIRED else stop
+            stops += [stop] if stop else []
+        if stops:
+            reason = f"{counted(len(stops), 'partition')} stopped: {stops[0].problem}"
+            raise self.refusal(reason, f"{stops[0].advice}; {_WITHOUT_SOURCE}")
+
+    def _refuse_growth(self, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> None:
+        """The marker that ends an open transaction is no growth."""
+        if self._first_bounds is None:
+            self._first_bounds = logs
+        before = {partition: bounds.end for partition, bounds in self._first_bounds.items()}
+        spans = {
+            partition: (start, bounds.stable)
+            for partition, bounds in logs.items()
+            if (start := max(bounds.first, before.get(partition, 0))) < bounds.stable
+        }
+        if grown := first_with_records(self._source, spans, deadline):
+            raise self.refusal(
+                f"{partition_label(grown)} still receives records on the source", "stop the source's producers first"
+            )
+
+    def _check_copies(self, positions: Positions, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> str:
+        """Why the target's topics are not complete yet. Raises FailoverRefused if copied records are lost."""
+        target_topic = self._mirror.definition.target_topic
+        copies, failures = read_bounds(self._target, {target_topic(topic) for topic, _ in logs}, deadline)
+        for failure in failures.values():
+            raise failure
+        pending = ""
+        for topic, number in sorted(logs):
+            copy, position = copies.get((target_topic(topic), number)), positions.get((topic, number))
+            label = partition_label((target_topic(topic), number))
+            if position is not None and position.target_offset:
+                if copy is None or copy.topic_id != position.target_topic_id or copy.end < position.target_offset:
+                    hint = "start `logctl mirror run`; `logctl mirror status` then shows how to go on"
+                    raise self.refusal(f"the target has lost records that were copied to {label}", hint)
+            elif copy is None:
+                pending = pending or f"{label} does not exist on the target"
+        return pending

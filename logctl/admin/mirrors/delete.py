@@ -1,0 +1,92 @@
+"""`mirror delete`: removes a mirror's state from its target, and keeps the copies."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Wants
+from logctl.admin.contexts.session import Session
+from logctl.admin.groups import changes as group_changes
+from logctl.admin.mirrors.finding import mirror_name
+from logctl.admin.mirrors.states import (
+    FailoverStage,
+    PlannedMirrorChange,
+    failover_stage,
+    mirror_resource,
+    observe_mirrors,
+)
+from logctl.admin.topics import changes as topic_changes
+from logctl.admin.wording import listed
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.errors import OperationFailed
+from logctl.mirror.control import fence_slots, read_control, running_instances
+from logctl.mirror.names import check_mirror_name, control_topic, mirror_group, state_topics
+
+
+class DeleteMirror(NamedTuple):
+    name: str
+    if_exists: bool = False
+
+    def check(self) -> None:
+        check_mirror_name(self.name)
+
+    def resolve(self, session: Session) -> PlannedMirrorChange:
+        cluster, name, title = session.cluster, self.name, f"delete mirror {self.name}"
+        state = observe_mirrors(cluster, (name,), session.deadline).states.get(name)
+        if state is None:
+            if not self.if_exists:
+                mirror_name(session, name)
+            return PlannedMirrorChange(Plan(title, notes=(f"mirror {name} does not exist",)))
+        _refuse_running(cluster, name, session.deadline)
+        resource = mirror_resource(name)
+        sentence = f"delete the definition, the positions and the offset map of mirror {name}"
+        step = Step("mirror.delete", sentence, {"mirror": name}, Risk.DESTRUCTIVE, (resource,))
+        # An interrupted deletion leaves the control topic, which is deleted last.
+        before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}
+        warnings = (_consequence(cluster, name, session.deadline),)
+        changes = (Change(resource, before, None),)
+        return PlannedMirrorChange(Plan(title, changes, (step,), warnings=warnings, wants=Wants(looks=(resource,))))
+
+
+def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:
+    try:
+        stage = failover_stage(read_control(cluster, name, deadline))
+    except OperationFailed as error:
+        return error.message
+    if stage is FailoverStage.COMPLETE:
+        return f"without the state of mirror {name}, a mirror back to the source cannot start where it ended"
+    return (
+        f"mirror {name} has not {'failed over' if stage is FailoverStage.ACTIVE else 'completed its failover'}: its "
+        "groups can no longer be moved, and a new mirror cannot continue the existing copies"
+    )
+
+
+def _refuse_running(cluster: Cluster, name: str, deadline: Deadline) -> None:
+    if instances := running_instances(cluster, name, deadline):
+        raise OperationFailed(
+            f"cannot delete mirror {name} while its instances run: {listed(instances)}",
+            "stop every `logctl mirror run` of this mirror; a killed instance counts until its session has expired",
+        )
+
+
+def delete_mirror(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    name = arguments["mirror"]
+    check_mirror_name(name)
+    _refuse_running(cluster, name, deadline)
+    if dry:
+        return {}
+    with suppress(OperationFailed):  # a control topic that cannot be read must not prevent its own deletion
+        fence_slots(cluster, name, deadline)  # a killed instance may have left a transaction open in the copies
+    group_changes.delete(cluster, {"group": mirror_group(name)}, deadline, False)  # an empty group also expires
+    for topic in reversed(state_topics(name)):
+        for error in topic_changes.delete(cluster, {"name": topic}, deadline, False).values():
+            if error is not None and error.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION":
+                raise error
+    outcomes = ExplainedOutcomes([mirror_resource(name)])
+    outcomes.sentences[mirror_resource(name)] = f"deleted mirror {name}; its copies and the groups' offsets remain"
+    return outcomes

@@ -1,0 +1,215 @@
+"""Plans `mirror failover`: stop the mirror, move the groups, apply what was held back, and record the completion.
+
+The translated offsets are not part of the plan: they are final only when the mirror has stopped. The first step is
+about every resource of the plan, so nothing else is done if that step fails.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.access.acl_rules import Rule, word_of
+from logctl.admin.access.acls import Grant
+from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Wants, observe
+from logctl.admin.configs.changes import ChangeSettings
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.cells import counted
+from logctl.admin.listings.units import time_text
+from logctl.admin.mirrors.catch_up import CatchUp, FailoverRefused
+from logctl.admin.mirrors.finding import FoundMirror, find_mirror, source_cluster
+from logctl.admin.mirrors.groups import by_group, group_exceptions, group_loss, is_movable
+from logctl.admin.mirrors.partition_progress import running_statuses
+from logctl.admin.mirrors.states import (
+    FailoverStage,
+    PlannedMirrorChange,
+    failover_resource,
+    failover_stage,
+    failover_state,
+    group_resource,
+)
+from logctl.admin.mirrors.status import reported_loss
+from logctl.admin.topics.changes import merged
+from logctl.admin.wording import listed
+from logctl.client.configs import Entity
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.durations import parse_duration_s
+from logctl.errors import DeadlineExceeded, Unreachable, UsageError
+from logctl.mirror.acls import held_back_acls
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.group_sync import GroupsPlan, plan_groups
+from logctl.mirror.topic_plan import held_back_settings
+from logctl.wire.access_control import AccessControlEntry
+
+_QUIET_PERIOD: Final = "2s"
+
+
+class FailOverMirror(NamedTuple):
+    mirror: str | None = None
+    source: str | None = None
+    is_source_lost: bool = False
+    quiet_period: str | None = None
+
+    def check(self) -> None:
+        for option, value in (("--from", self.source), ("--quiet-period", self.quiet_period)):
+            if value is not None and self.is_source_lost:
+                raise UsageError(f"{option} cannot be combined with --source-lost", "leave out one of these options")
+        if self.quiet_period is not None:
+            parse_duration_s(self.quiet_period)
+
+    def resolve(self, session: Session) -> PlannedMirrorChange:
+        target, deadline, mirror = session.cluster, session.deadline, find_mirror(session, self.mirror)
+        name, phase, stage = mirror.name, mirror.control.phase, failover_stage(mirror.control)
+        title = f"fail over mirror {name}"
+        if stage is FailoverStage.COMPLETE:
+            note = f"mirror {name} failed over at {time_text(phase.failed_over_ms)}"
+            return PlannedMirrorChange(Plan(title, notes=(note,)))
+        is_source_lost = self.is_source_lost or phase.is_source_lost
+        arguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
+        source = None if is_source_lost else source_for_failover(target, mirror.definition, self.source, deadline)
+        groups = plan_groups(source, target, mirror.definition, deadline)
+        warnings = _loss_warnings(session, mirror) if source is None else []
+        warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
+        if source is not None and stage is FailoverStage.ACTIVE:
+            refuse_groups(name, groups)
+            deleted = sorted(CatchUp(source, target, mirror).check(deadline).deleted)
+            warnings += [f"topic {topic} was deleted on the source; its copy may be incomplete" for topic in deleted]
+        resource = failover_resource(name)
+        sentence = f"record that the failover of mirror {name} is complete"
+        plans = [
+            Plan(
+                title,
+                (Change(resource, failover_state(stage), failover_state(FailoverStage.COMPLETE)),),
+                () if stage is FailoverStage.STOPPED else (self._stop_step(arguments),),
+                warnings=tuple(warnings),
+                wants=Wants(looks=(resource,)),
+            ),
+            _groups_plan(mirror, groups, arguments),
+            *_settings_plans(target, mirror.definition, deadline),
+            *_acl_plans(target, mirror.definition, deadline),
+            # As a disruptive step, this step is skipped after any failure.
+            Plan("", steps=(Step("mirror.complete", sentence, {"mirror": name}, Risk.DISRUPTIVE, (resource,)),)),
+        ]
+        return PlannedMirrorChange(_joined(title, plans))
+
+    def _stop_step(self, arguments: Mapping[str, Any]) -> Step:
+        name = arguments["mirror"]
+        if arguments["source_lost"]:
+            sentence = f"stop mirror {name} for good, and give up the records that are not copied"
+            return Step("mirror.stop", sentence, arguments, Risk.DESTRUCTIVE)
+        sentence = f"wait until mirror {name} has copied every record, and stop it for good"
+        quiet_s = parse_duration_s(self.quiet_period or _QUIET_PERIOD)
+        return Step("mirror.stop", sentence, {**arguments, "quiet_s": quiet_s}, Risk.DISRUPTIVE)
+
+
+def source_for_failover(
+    target: Cluster, definition: MirrorDefinition, source: str | None, deadline: Deadline
+) -> Cluster:
+    try:
+        return source_cluster(target, definition, source, deadline)
+    except (DeadlineExceeded, Unreachable) as error:
+        raise Unreachable(
+            f"cannot reach the source of mirror {definition.name}: {error.message}",
+            "name the source with --from; if the source is lost, fail over with --source-lost",
+        ) from error
+
+
+def refuse_groups(name: str, groups: GroupsPlan) -> None:
+    """Raises unless the offsets of all groups on the source are known, and are final."""
+    for failure in groups.failures.values():
+        raise failure
+    if active := sorted({one.group for one in groups.translations if one.is_active_on_source}):
+        subject = f"group {active[0]} has" if len(active) == 1 else f"groups {listed(active, 10)} have"
+        raise FailoverRefused(
+            f"cannot fail over mirror {name}: {subject} members on the source",
+            "stop these consumers first, or leave their groups out with `logctl mirror run --exclude-group`",
+        )
+
+
+def _joined(title: str, plans: Sequence[Plan]) -> Plan:
+    return Plan(
+        title,
+        tuple(change for plan in plans for change in plan.changes),
+        tuple(step for plan in plans for step in plan.steps),
+        warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
+        wants=merged([plan.wants for plan in plans]),
+    )
+
+
+def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
+    warnings = [reported_loss(session, mirror)]
+    running = running_statuses(mirror.control)
+    if running and not any(status.away for status in running):
+        warnings.append("the mirror still reaches the source; a failover without --source-lost loses nothing")
+    return warnings
+
+
+def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: Mapping[str, Any]) -> Plan:
+    """The step is there even without groups, because a group may commit its first offset before the mirror stops."""
+    pending = by_group(one for one in groups.translations if one.group not in mirror.control.phase.groups)
+    moved = {name: found for name, found in pending.items() if any(map(is_movable, found))}
+    resources = tuple(group_resource(mirror.name, group) for group in moved)
+    lines = [
+        f"group {group}: {counted(sum(map(is_movable, found)), 'partition')}"
+        + (f"; {group_loss(found, mirror.control).sentence()}" if arguments["source_lost"] else "")
+        for group, found in moved.items()
+    ]
+    step = Step(
+        "mirror.move_groups",
+        f"commit the translated offsets of {counted(len(moved), 'group')} on the target",
+        {**arguments, "groups": list(moved), "diff": lines},
+        about=resources or (failover_resource(mirror.name),),
+    )
+    warnings = tuple(sentence for group, found in pending.items() for sentence in group_exceptions(group, found))
+    changes = tuple(Change(resource, None, {}) for resource in resources)
+    return Plan("", changes, (step,), warnings=warnings, wants=Wants(looks=resources))
+
+
+def _planned(target: Cluster, operations: Sequence[Operation], deadline: Deadline) -> list[Plan]:
+    if not operations:
+        return []
+    snapshot = observe(target, merged([operation.wants() for operation in operations]), deadline)
+    return [plan for operation in operations if (plan := operation.plan(snapshot)).steps]
+
+
+def _settings_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
+    """One step for all topics that get the same settings."""
+    alike: dict[tuple[tuple[str, str], ...], list[Entity]] = {}
+    for topic, settings in held_back_settings(target, definition, deadline).items():
+        alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
+    operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
+    return [
+        plan._replace(steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan)),))
+        for plan in _planned(target, operations, deadline)
+    ]
+
+
+def _settings_sentence(plan: Plan) -> str:
+    topics = [change.resource.name for change in plan.changes]
+    return f"apply the held-back settings of {'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
+
+
+def _acl_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
+    """The step of the ALLOW rules is also about the DENY rules, so it is skipped if one of those fails."""
+    rules = [_rule(entry) for entry in held_back_acls(target, definition, deadline)]
+    parts = [tuple(rule for rule in rules if rule.permission == permission) for permission in ("deny", "allow")]
+    plans = _planned(target, [Grant(part) for part in parts if part], deadline)
+    if len(plans) == 2:
+        [deny], [allow] = plans[0].steps, plans[1].steps
+        plans[1] = plans[1]._replace(steps=(allow._replace(about=(*allow.about, *deny.about)),))
+    return plans
+
+
+def _rule(entry: AccessControlEntry) -> Rule:
+    resource_type, resource_name, pattern_type, principal, host, operation, permission = entry
+    return Rule(
+        principal,
+        host,
+        word_of("resource type", resource_type),
+        resource_name,
+        word_of("pattern type", pattern_type),
+        word_of("operation", operation),
+        word_of("permission", permission),
+    )

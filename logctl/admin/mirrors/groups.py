@@ -1,0 +1,130 @@
+"""`mirror groups`, and the report on each group at a failover."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.cells import counted
+from logctl.admin.listings.listing import View
+from logctl.admin.listings.units import duration_text
+from logctl.admin.mirrors.finding import find_mirror, reachable_source
+from logctl.admin.mirrors.listing import MIRROR_GROUPS, ListedMirrorGroup
+from logctl.admin.mirrors.partition_progress import partition_label
+from logctl.admin.wording import listed
+from logctl.client.deadline import now_ms
+from logctl.errors import OperationFailed, UsageError
+from logctl.mirror.control import MirrorControl
+from logctl.mirror.group_sync import GroupTranslation, GroupVerdict, plan_groups
+from logctl.mirror.offset_map import Accuracy
+from logctl.mirror.selection import matches
+
+
+def mirror_groups(
+    session: Session,
+    name: str | None,
+    source: str | None = None,
+    patterns: Sequence[str] = (),
+    *,
+    is_source_lost: bool = False,
+) -> View:
+    if source is not None and is_source_lost:
+        raise UsageError("--from cannot be combined with --source-lost", "leave out one of these options")
+    mirror = find_mirror(session, name)
+    cluster = None if is_source_lost else reachable_source(session, mirror, source)
+    plan = plan_groups(cluster, session.cluster, mirror.definition, session.deadline)
+    chosen = [one for one in plan.translations if not patterns or one.group in patterns or matches(one.group, patterns)]
+    if patterns and not chosen and not plan.failures:
+        hint = "a group is listed once it has committed an offset in a mirrored topic on the source"
+        raise OperationFailed(f"no group of mirror {mirror.name} matches {listed(patterns)}", hint)
+    view = MIRROR_GROUPS.view([_listed(mirror.name, one) for one in chosen], plan.failures)
+    return view._replace(empty="no group has offsets in the mirrored topics")
+
+
+def _listed(name: str, found: GroupTranslation) -> ListedMirrorGroup:
+    translation = found.translation
+    return {
+        "mirror": name,
+        "group": found.group,
+        "topic": found.partition[0],
+        "target_topic": found.target_partition[0],
+        "partition": found.partition[1],
+        "source_offset": found.source_offset,
+        "read_ms": found.read_ms or None,
+        "translated_offset": None if translation is None else translation.offset,
+        "accuracy": None if translation is None else translation.accuracy.value,
+        "target_offset": found.target_offset,
+        "source_state": found.source_state,
+        "target_state": found.target_state,
+        "verdict": found.verdict.value,
+    }
+
+
+def by_group(translations: Iterable[GroupTranslation]) -> dict[str, list[GroupTranslation]]:
+    groups: dict[str, list[GroupTranslation]] = {}
+    for one in translations:
+        groups.setdefault(one.group, []).append(one)
+    return groups
+
+
+def is_movable(found: GroupTranslation) -> bool:
+    return found.verdict in (GroupVerdict.MOVE, GroupVerdict.IN_SYNC)
+
+
+def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> list[str]:
+    """A sentence for each reason why the group does not continue at exactly its record."""
+
+    def labels(partitions: Iterable[GroupTranslation]) -> str:
+        return listed(partition_label(one.target_partition) for one in partitions)
+
+    if any(one.verdict is GroupVerdict.ACTIVE_ON_TARGET for one in translations):
+        return [f"group {group} is not moved: it has members on the target"]
+    foreign = labels(one for one in translations if one.verdict is GroupVerdict.FOREIGN_OFFSET)
+    missing = labels(one for one in translations if one.verdict is GroupVerdict.NOT_TRANSLATED)
+    movable = filter(is_movable, translations)
+    early = labels(one for one in movable if one.translation and one.translation.accuracy is Accuracy.BEFORE_MAP)
+    sentences = [
+        foreign and f"group {group} is not moved in {foreign}: the target has offsets that the mirror did not write",
+        missing and f"group {group} is not moved in {missing}: its offsets there cannot be translated",
+        early and f"group {group} is behind the oldest copied record in {early}, and continues at that record",
+    ]
+    return [sentence for sentence in sentences if sentence]
+
+
+class GroupLoss(NamedTuple):
+    """What a failover without the source means for a group, by the last reports. The counts are offsets, and so upper
+    limits for records. `not_copied` and `never_read` are None if the end of a source partition was never reported."""
+
+    read_ms: int
+    read_again: int
+    not_copied: int | None
+    never_read: int | None
+
+    def sentence(self) -> str:
+        parts = [f"its offsets were read {duration_text(max(0, now_ms() - self.read_ms))} ago"]
+        again = f"up to {counted(self.read_again, 'record')} may be read again"
+        parts.append(again if self.read_again else "no record is read again")
+        if self.not_copied is None or self.never_read is None:
+            parts.append("the number of lost records is unknown")
+        elif self.not_copied:
+            parts.append(f"up to {counted(self.not_copied, 'record')} lost, {self.never_read:,} of them unread")
+        else:
+            parts.append("no record is known to be lost")
+        return "; ".join(parts)
+
+
+def group_loss(translations: Sequence[GroupTranslation], control: MirrorControl) -> GroupLoss:
+    """The group may have read on after its offsets were read, as far as the copy reaches."""
+    read_again = not_copied = never_read = 0
+    is_known = True
+    for one in translations:
+        copied = 0 if one.position is None else one.position.source_offset
+        if one.position is not None and one.translation is not None:
+            read_again += max(0, one.position.target_offset - one.translation.offset)
+        end = control.partitions[one.partition].source_end if one.partition in control.partitions else None
+        is_known &= end is not None
+        not_copied += max(0, max(end or 0, one.source_offset) - copied)
+        never_read += max(0, (end or 0) - max(copied, one.source_offset))
+    read_ms = min(one.read_ms for one in translations)
+    return GroupLoss(read_ms, read_again, not_copied if is_known else None, never_read if is_known else None)

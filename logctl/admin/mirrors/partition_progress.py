@@ -1,0 +1,123 @@
+"""Compares a mirror's positions with the offsets of its source, partition by partition."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
+
+from logctl.admin.changes.snapshot import topics_of
+from logctl.admin.mirrors.finding import FoundMirror
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.partition_offsets import edges
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.errors import LogctlError, OperationFailed
+from logctl.mirror.control import MirrorControl
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.instance_status import InstanceStatus
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+from logctl.mirror.selection import is_selected
+from logctl.mirror.way_back import first_positions, opposite_mirrors
+
+Positions = Mapping[TopicPartition, CopyPosition]
+
+
+class LogBounds(NamedTuple):
+    """A partition's first offset, last stable offset and high watermark."""
+
+    topic_id: bytes
+    first: int
+    stable: int
+    end: int
+
+    def copy_start(self, position: CopyPosition | None) -> int:
+        """The first offset of this log that is not copied."""
+        if position is None or position.source_topic_id != self.topic_id:
+            return self.first
+        return min(max(position.source_offset, self.first), self.end)
+
+
+class SourceLogs(NamedTuple):
+    """`failures`: by topic, why some of its bounds are unknown. `deleted`: topics of the mirror that the source no
+    longer has. `first_positions`: where the way back starts. `is_reversed`: a mirror copies the topics back."""
+
+    bounds: dict[TopicPartition, LogBounds]
+    failures: dict[str, LogctlError]
+    deleted: frozenset[str]
+    first_positions: Positions
+    is_reversed: bool
+
+
+def partition_label(partition: TopicPartition) -> str:
+    return f"{partition[0]}-{partition[1]}"
+
+
+def running_statuses(control: MirrorControl) -> list[InstanceStatus]:
+    return [status for status in control.instances.values() if status.is_running(now_ms())]
+
+
+def known_partitions(mirror: FoundMirror, positions: Positions) -> set[TopicPartition]:
+    """The partitions that have a position or a status, without those that the definition no longer selects."""
+    partitions = {*positions, *mirror.control.partitions}
+    selected = {topic for topic in {topic for topic, _ in partitions} if is_selected(mirror.definition, topic)}
+    return {partition for partition in partitions if partition[0] in selected}
+
+
+def read_bounds(
+    cluster: Cluster, topics: Iterable[str], deadline: Deadline
+) -> tuple[dict[TopicPartition, LogBounds], dict[str, LogctlError]]:
+    """The bounds of all partitions, and failures by topic. A topic that does not exist is in neither."""
+    found, failures = topics_of(cluster, cluster.refresh(deadline, sorted(topics)))
+    offsets = edges(cluster, {name: range(len(topic.partitions)) for name, topic in found.items()}, deadline)
+    bounds = {}
+    for name, topic in found.items():
+        columns = zip(offsets.first.of(name), offsets.stable.of(name), offsets.end.of(name), strict=False)
+        for number, (first, stable, end) in enumerate(columns):
+            if first is not None and stable is not None and end is not None:
+                bounds[name, number] = LogBounds(topic.topic_id, first, stable, end)
+        for partition in topic.partitions:
+            if (name, partition.number) not in bounds:
+                label = partition_label((name, partition.number))
+                error = offsets.failures.get(label) or offsets.failures.get(f"broker {partition.leader}")
+                failures.setdefault(name, error or OperationFailed(f"the offsets of {label} could not be read"))
+    return bounds, failures
+
+
+def read_source_logs(
+    source: Cluster, target: Cluster, definition: MirrorDefinition, known: Iterable[TopicPartition], deadline: Deadline
+) -> SourceLogs:
+    """The `known` partitions, and the selected topics and partitions that the mirror has not found yet."""
+    names = [topic.name for topic in source.refresh(deadline, None).topics]
+    opposite, _ = opposite_mirrors(source, names, target.cluster_id, deadline)
+    copies = {
+        topic
+        for other in opposite
+        if other.definition.has_prefix or (definition.has_prefix and other.failed_over_ms is None)
+        for topic in other.copies
+    }
+    topics = {topic for topic, _ in known}
+    topics.update(name for name in names if name not in copies and is_selected(definition, name))
+    firsts = first_positions(source, target, definition, deadline)
+    bounds, failures = read_bounds(source, topics, deadline)
+    deleted = frozenset(topics - {topic for topic, _ in bounds} - failures.keys())
+    is_reversed = any(other.definition.reverses == definition.name for other in opposite)
+    return SourceLogs(bounds, failures, deleted, firsts, is_reversed)
+
+
+def source_fault(partition: TopicPartition, position: CopyPosition | None, bounds: LogBounds) -> PartitionStop | None:
+    """A stop that the offsets alone show, also while no instance runs."""
+    if position is None:
+        return None
+    label, offset = partition_label(partition), position.source_offset
+    if position.source_topic_id != bounds.topic_id:
+        cause, problem = StopCause.SOURCE_RECREATED, f"topic {partition[0]} was deleted and created again on the source"
+    elif offset > bounds.end:
+        cause = StopCause.SOURCE_TRUNCATED
+        problem = f"{label} ends at offset {bounds.end} on the source, but was copied up to offset {offset}"
+    elif offset < bounds.first:
+        cause = StopCause.RECORDS_EXPIRED
+        problem = f"the source deleted offsets {offset} to {bounds.first - 1} of {label} before they were copied"
+    else:
+        return None
+    advice = f"start `logctl mirror run`, and then accept the stop with `logctl mirror resume {partition[0]}`"
+    return PartitionStop(cause, problem, advice)

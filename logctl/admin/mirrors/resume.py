@@ -1,0 +1,142 @@
+"""`mirror resume`: stores the operator's acceptance of stops, and waits until the partitions are copied again."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+from logctl.admin.changes.executor import ExplainedOutcomes, Outcomes
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Wants
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.cells import counted
+from logctl.admin.mirrors.finding import FoundMirror, find_mirror
+from logctl.admin.mirrors.states import PlannedMirrorChange, is_accepted, stop_resource, stop_state
+from logctl.admin.topics.partitions import parse_places
+from logctl.client.deadline import Backoff, Deadline, now_ms
+from logctl.client.names import or_near
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.errors import DeadlineExceeded, OperationFailed
+from logctl.mirror.control import ControlReader, ControlWriter, MirrorControl
+from logctl.mirror.control_json import stop_from_json, stop_to_json
+from logctl.mirror.positions import read_positions
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+
+_EFFECTS: Final = {
+    StopCause.TOMBSTONES_EXPIRED: "the copy may keep keys that were deleted on the source",
+    StopCause.SOURCE_RECREATED: "the records of the new topic follow those of the deleted topic in the copy",
+    StopCause.SOURCE_TRUNCATED: "the copy keeps the records that the source has lost",
+    StopCause.FOREIGN_RECORDS: "the copy keeps the other records, among the copied records",
+}
+
+
+class ResumeMirror(NamedTuple):
+    topics: tuple[str, ...]
+    mirror: str | None = None
+
+    def check(self) -> None:
+        parse_places(self.topics)
+
+    def resolve(self, session: Session) -> PlannedMirrorChange:
+        mirror = find_mirror(session, self.mirror)
+        if mirror.control.phase.is_failed_over:
+            raise OperationFailed(f"mirror {mirror.name} has failed over, and copies nothing any more")
+        positions = read_positions(session.cluster, mirror.name, session.deadline)
+        stops, notes = self._chosen_stops(mirror, {*positions, *mirror.control.partitions})
+        title = f"resume {counted(len(stops), 'partition')} of mirror {mirror.name}"
+        if not stops:
+            return PlannedMirrorChange(Plan(title, notes=notes))
+        changes = tuple(Change(stop_resource(mirror.name, one), stop_state(stop), None) for one, stop in stops.items())
+        resources = tuple(change.resource for change in changes)
+        arguments = {
+            "mirror": mirror.name,
+            "stops": [[*partition, stop_to_json(stop)] for partition, stop in stops.items()],
+            "diff": [line for one, stop in stops.items() for line in _described(one, stop, positions.get(one))],
+        }
+        step = Step("mirror.resume", title, arguments, Risk.DESTRUCTIVE, resources)
+        return PlannedMirrorChange(Plan(title, changes, (step,), notes, wants=Wants(looks=resources)))
+
+    def _chosen_stops(
+        self, mirror: FoundMirror, known: set[TopicPartition]
+    ) -> tuple[dict[TopicPartition, PartitionStop], tuple[str, ...]]:
+        """The stops to accept, and notes. Raises OperationFailed if a named topic has only stops that need a repair."""
+        control, stops, notes = mirror.control, {}, []
+        for topic, numbers in parse_places(self.topics).items():
+            partitions = _named_partitions(mirror.name, topic, numbers, known)
+            found = {one: stop for one in partitions if (stop := _stop_of(control, one))}
+            repairs = [(one, stop) for one, stop in found.items() if stop.resumed is None]
+            if repairs and (numbers is not None or len(repairs) == len(found)):
+                partition, stop = repairs[0]
+                raise OperationFailed(f"{_label(partition)} cannot be resumed: {stop.problem}", stop.advice)
+            for partition, stop in found.items():
+                if stop.resumed is None:
+                    notes.append(f"{_label(partition)} stays stopped: {stop.problem}")
+                elif is_accepted(control, partition, stop):
+                    notes.append(f"the stop of {_label(partition)} has been accepted, and ends when an instance runs")
+                else:
+                    stops[partition] = stop
+            if not found:
+                notes.append(f"no {'named ' if numbers else ''}partition of topic {topic} has stopped")
+        return stops, tuple(notes)
+
+
+def _named_partitions(
+    name: str, topic: str, numbers: tuple[int, ...] | None, known: set[TopicPartition]
+) -> list[TopicPartition]:
+    hint = "`logctl mirror status --partitions` lists the partitions, by their names on the source"
+    partitions = sorted(partition for partition in known if partition[0] == topic)
+    if not partitions:
+        message = or_near(f"mirror {name} does not copy topic {topic}", [topic], {other for other, _ in known})
+        raise OperationFailed(message, hint)
+    for number in numbers or ():
+        if (topic, number) not in known:
+            raise OperationFailed(f"mirror {name} does not copy partition {number} of topic {topic}", hint)
+    return partitions if numbers is None else [(topic, number) for number in numbers]
+
+
+def _label(partition: TopicPartition) -> str:
+    return f"{partition[0]}-{partition[1]}"
+
+
+def _stop_of(control: MirrorControl, partition: TopicPartition) -> PartitionStop | None:
+    return control.partitions[partition].stop if partition in control.partitions else None
+
+
+def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPosition | None) -> list[str]:
+    assert stop.resumed is not None
+    effects = [f"copying continues at source offset {stop.resumed.source_offset}"]
+    if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
+        effects.append(f"the records of {counted(skipped, 'source offset')} are never copied")
+    effects += [_EFFECTS[stop.cause]] if stop.cause in _EFFECTS else []
+    return [f"{_label(partition)}: {stop.problem}", f"  {'; '.join(effects)}"]
+
+
+def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
+    name = arguments["mirror"]
+    stops = {(topic, number): stop_from_json(fields) for topic, number, fields in arguments["stops"]}
+    if dry:
+        return {}
+    ControlWriter(cluster, name).write_acceptances(stops, deadline)
+    reader, backoff, patience = ControlReader(cluster, name), Backoff(), deadline.at_most(deadline.left_s * 0.8)
+    while True:
+        control = reader.read(deadline)
+        is_running = any(status.is_running(now_ms()) for status in control.instances.values())
+        present = {partition: _stop_of(control, partition) for partition in stops}
+        waiting = [one for one, stop in present.items() if stop and stop_state(stop) == stop_state(stops[one])]
+        if not (waiting and is_running) or patience.expired:
+            break
+        backoff.pause(patience)
+    outcomes = ExplainedOutcomes(stop_resource(name, partition) for partition in stops)
+    for partition, stop in present.items():
+        resource, label = stop_resource(name, partition), _label(partition)
+        if stop is None:
+            outcomes.sentences[resource] = f"mirror {name} is copying {label} again"
+        elif partition not in waiting:
+            outcomes[resource] = OperationFailed(f"{label} has stopped again: {stop.problem}", stop.advice)
+        elif is_running:
+            message = f"the stop of {label} is accepted, but the mirror has not continued {deadline.limit}"
+            outcomes[resource] = DeadlineExceeded(message, "check with `logctl mirror status`")
+        else:
+            outcomes.sentences[resource] = f"accepted the stop of {label}; the next `logctl mirror run` continues"
+    return outcomes

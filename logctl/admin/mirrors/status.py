@@ -1,0 +1,293 @@
+"""`mirror list` and `mirror status`. An unknown figure is None, and so is every sum that it is part of."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from itertools import groupby
+from typing import Final
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.cells import counted
+from logctl.admin.listings.listing import View
+from logctl.admin.listings.units import duration_text, time_text
+from logctl.admin.mirrors.backlog import MirrorBacklog, count_backlog
+from logctl.admin.mirrors.finding import FoundMirror, mirror_name, names_of_mirrors, reachable_source, read_mirror
+from logctl.admin.mirrors.listing import MIRROR_STATUS, MIRRORS, ListedMirror, ListedMirrorTopic
+from logctl.admin.mirrors.partition_progress import (
+    LogBounds,
+    SourceLogs,
+    known_partitions,
+    read_source_logs,
+    running_statuses,
+    source_fault,
+)
+from logctl.admin.mirrors.states import FailoverStage, failover_stage
+from logctl.admin.wording import listed
+from logctl.client.deadline import now_ms
+from logctl.client.positions import TopicPartition
+from logctl.client.routing import Cluster
+from logctl.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.mirror.instance_status import PartitionStatus
+from logctl.mirror.positions import read_positions
+from logctl.mirror.progress import CopyPosition
+from logctl.mirror.selection import matches
+
+_STATES: Final = ("stopped", "failed-over", "unassigned", "waiting", "behind", "unknown", "current")
+"""A topic has the first of these states that one of its partitions has."""
+_MAX_NOTED_STOPS: Final = 10
+
+
+class _MirrorFigures:
+    """The rows of one mirror's partitions: from the last reports, and after `compare` from the source itself."""
+
+    def __init__(self, session: Session, mirror: FoundMirror, patterns: Sequence[str] = ()) -> None:
+        self.mirror = mirror
+        self.failures: dict[str, LogctlError] = {}
+        self.running = running_statuses(mirror.control)
+        self._session = session
+        self._patterns = patterns or ("*",)
+        self._positions = read_positions(session.cluster, mirror.name, session.deadline)
+        self._logs = SourceLogs({}, {}, frozenset(), {}, False)
+        self._backlogs: dict[TopicPartition, MirrorBacklog] = {}
+        self.state = "running" if self.running else "unassigned"
+        if mirror.control.phase.is_failed_over:
+            self.state = "failed-over"
+        elif any(status.away for status in self.running):
+            self.state = "waiting"
+
+    def compare(self, source: Cluster) -> None:
+        session, known = self._session, known_partitions(self.mirror, self._positions)
+        logs = read_source_logs(source, session.cluster, self.mirror.definition, known, session.deadline)
+        if logs.is_reversed and self.state == "failed-over":
+            session.front_end.note(f"mirror {self.mirror.name} has been reversed; its figures are from its failover")
+            return
+        self._logs, self._positions = logs, {**logs.first_positions, **self._positions}
+        self.failures = {topic: error for topic, error in logs.failures.items() if matches(topic, self._patterns)}
+        spans = {
+            partition: (start, bounds.stable)
+            for partition, bounds in logs.bounds.items()
+            if (start := bounds.copy_start(self._positions.get(partition))) < bounds.stable
+            if matches(partition[0], self._patterns)
+        }
+        self._backlogs = count_backlog(source, spans, session.deadline)
+
+    def rows(self) -> list[ListedMirrorTopic]:
+        partitions = sorted({*known_partitions(self.mirror, self._positions), *self._logs.bounds})
+        time_ms = now_ms()
+        return [self._row(partition, time_ms) for partition in partitions if matches(partition[0], self._patterns)]
+
+    def _row(self, partition: TopicPartition, time_ms: int) -> ListedMirrorTopic:
+        position, bounds = self._positions.get(partition), self._logs.bounds.get(partition)
+        reported = self.mirror.control.partitions.get(partition, PartitionStatus())
+        stop = reported.stop
+        if stop is None and bounds is not None and not self.running:
+            stop = source_fault(partition, position, bounds)
+        if self.state == "failed-over":
+            stop = None
+        row: ListedMirrorTopic = {
+            "mirror": self.mirror.name,
+            "topic": partition[0],
+            "target_topic": self.mirror.definition.target_topic(partition[0]),
+            "partition": partition[1],
+            "partitions": 1,
+            "stopped": int(stop is not None),
+            "state": "stopped" if stop else self.state,
+            "source_offset": None if position is None else position.source_offset,
+            "source_end": None,
+            "target_offset": None if position is None else position.target_offset,
+            "lag": None,
+            "behind": None,
+            "is_exact": False,
+            "behind_ms": None,
+            "age_ms": None,
+            "skipped": 0 if position is None else position.skipped,
+            "cause": None if stop is None else stop.cause.value,
+            "problem": None if stop is None else stop.problem,
+            "advice": None if stop is None else stop.advice,
+        }
+        if bounds is None:
+            _add_reported(row, position, reported, time_ms)
+        else:
+            _add_counted(row, position, bounds, self._backlogs.get(partition, MirrorBacklog(0, True)), time_ms)
+        if row["behind"] and row["behind_ms"] is None and reported.oldest_uncopied_ms is not None:
+            row["behind_ms"] = max(0, time_ms - reported.oldest_uncopied_ms)
+        if row["state"] == "running":
+            row["state"] = "unknown" if row["behind"] is None else "behind" if row["behind"] else "current"
+        return row
+
+
+def _add_reported(
+    row: ListedMirrorTopic, position: CopyPosition | None, reported: PartitionStatus, time_ms: int
+) -> None:
+    """The position may be newer than the report. Without a position the source's first offset is unknown."""
+    if reported.source_end is None or reported.seen_ms is None:
+        return
+    row["source_end"], row["age_ms"] = reported.source_end, max(1, time_ms - reported.seen_ms)
+    if row["cause"] not in ("source_recreated", "source_truncated"):
+        row["lag"] = row["behind"] = max(0, reported.source_end - (0 if position is None else position.source_offset))
+        row["behind_ms"] = None if row["behind"] else 0
+
+
+def _add_counted(
+    row: ListedMirrorTopic, position: CopyPosition | None, bounds: LogBounds, backlog: MirrorBacklog, time_ms: int
+) -> None:
+    """The offsets from an open transaction on count as records, although that transaction may be aborted."""
+    start = bounds.copy_start(position)
+    unstable = bounds.end - max(start, bounds.stable)
+    row["source_end"], row["age_ms"], row["lag"] = bounds.end, 0, bounds.end - start
+    row["behind"], row["is_exact"] = backlog.records + unstable, backlog.is_exact and not unstable
+    if backlog.oldest_ms is not None:
+        row["behind_ms"] = max(0, time_ms - backlog.oldest_ms)
+    elif not row["behind"]:
+        row["behind_ms"] = 0
+
+
+def _combined(combine: Callable[[list[int]], int], figures: Iterable[int | None]) -> int | None:
+    every = list(figures)
+    known = [figure for figure in every if figure is not None]
+    return combine(known) if known and len(known) == len(every) else None
+
+
+def _summed(rows: Sequence[ListedMirrorTopic]) -> ListedMirrorTopic:
+    """One row for several partitions, with the first stop among them."""
+    return {
+        **next((row for row in rows if row["stopped"]), rows[0]),
+        "partition": None,
+        "partitions": len(rows),
+        "stopped": sum(row["stopped"] for row in rows),
+        "state": min((row["state"] for row in rows), key=_STATES.index),
+        "source_offset": None,
+        "source_end": None,
+        "target_offset": None,
+        "lag": _combined(sum, (row["lag"] for row in rows)),
+        "behind": _combined(sum, (row["behind"] for row in rows)),
+        "is_exact": all(row["is_exact"] for row in rows),
+        "behind_ms": _combined(max, (row["behind_ms"] for row in rows)),
+        "age_ms": _combined(max, (row["age_ms"] for row in rows)),
+        "skipped": sum(row["skipped"] for row in rows),
+    }
+
+
+def _by_topic(rows: Sequence[ListedMirrorTopic]) -> list[ListedMirrorTopic]:
+    return [_summed(list(same)) for _, same in groupby(rows, lambda row: row["topic"])]
+
+
+def _problems(figures: _MirrorFigures) -> list[str]:
+    name, stage = figures.mirror.name, failover_stage(figures.mirror.control)
+    if stage is not FailoverStage.ACTIVE:
+        incomplete = f"the failover is incomplete: repeat `logctl mirror failover {name}`"
+        return [] if stage is FailoverStage.COMPLETE else [incomplete]
+    statuses = figures.running or sorted(figures.mirror.control.instances.values(), key=lambda one: one.updated_ms)[-1:]
+    problems = [f"the {status.away} does not answer" for status in figures.running if status.away]
+    problems += ["; ".join(filter(None, (one.problem, one.advice))) for status in statuses for one in status.problems]
+    return list(dict.fromkeys(problems))
+
+
+# -- mirror list -------------------------------------------------------------------------------------------------------
+
+
+def list_mirrors(session: Session) -> View:
+    items, errors = [], {}
+    for name in names_of_mirrors(session.cluster, session.deadline):
+        try:
+            items.append(_listed(_MirrorFigures(session, read_mirror(session.cluster, name, session.deadline))))
+        except (AccessDenied, OperationFailed) as error:
+            errors[name] = error
+    return MIRRORS.view(items, errors)._replace(empty="no mirror copies to this cluster")
+
+
+def _listed(figures: _MirrorFigures) -> ListedMirror:
+    (name, definition, control), rows, running = figures.mirror, figures.rows(), figures.running
+    return {
+        "name": name,
+        "source": definition.source,
+        "source_cluster_id": definition.source_cluster_id,
+        "state": figures.state,
+        "instances": len(running),
+        "topics": len({row["topic"] for row in rows}),
+        "partitions": len(rows),
+        "stopped": sum(row["stopped"] for row in rows),
+        "lag": _combined(sum, (row["lag"] for row in rows)),
+        "behind_ms": _combined(max, (row["behind_ms"] for row in rows)),
+        "records_per_s": sum(status.records_per_s for status in running) if running else None,
+        "bytes_per_s": sum(status.bytes_per_s for status in running) if running else None,
+        "reported_ms": max((status.updated_ms for status in control.instances.values()), default=None),
+        "failed_over_ms": control.phase.failed_over_ms,
+        "reverses": definition.reverses,
+        "problems": _problems(figures),
+    }
+
+
+# -- mirror status -----------------------------------------------------------------------------------------------------
+
+
+def mirror_status(
+    session: Session,
+    name: str | None,
+    source: str | None = None,
+    patterns: Sequence[str] = (),
+    *,
+    by_partition: bool = False,
+    is_source_lost: bool = False,
+) -> View:
+    if source is not None and is_source_lost:
+        raise UsageError("--from cannot be combined with --source-lost", "leave out one of these options")
+    is_one = name is not None or source is not None
+    names = [mirror_name(session, name)] if is_one else names_of_mirrors(session.cluster, session.deadline)
+    items: list[ListedMirrorTopic] = []
+    errors: dict[str, LogctlError] = {}
+    for each in names:
+        try:
+            figures = _MirrorFigures(session, read_mirror(session.cluster, each, session.deadline), patterns)
+            if not is_source_lost and (cluster := reachable_source(session, figures.mirror, source)):
+                figures.compare(cluster)
+        except LogctlError as error:
+            if len(names) == 1:
+                raise
+            errors[each] = error
+            continue
+        rows = figures.rows()
+        errors.update((f"{each}/{topic}", error) for topic, error in figures.failures.items())
+        items += rows if by_partition else _by_topic(rows)
+        for line in _notes(figures, rows):
+            session.front_end.note(line)
+    if patterns and not items and not errors:
+        raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", "give names as they are on the source")
+    view = MIRROR_STATUS.view(items, errors)
+    empty = "no topic is mirrored" if names else "no mirror copies to this cluster; name a mirror's target with --to"
+    return view._replace(outcome="failed" if any(item["stopped"] for item in items) else "ok", empty=empty)
+
+
+def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[str]:
+    """The state of the mirror, its loss at a failover, its problems, and the first stop of each topic."""
+    name, failed_over_ms = figures.mirror.name, figures.mirror.control.phase.failed_over_ms
+    state = f"runs with {counted(len(figures.running), 'instance')}" if figures.running else "has no running instance"
+    if failed_over_ms is not None:
+        state = f"failed over at {time_text(failed_over_ms)}"
+    notes = [f"mirror {name} {state}" + (f"; {_loss(_summed(rows), failed_over_ms is not None)}" if rows else "")]
+    notes += [f"mirror {name}: {problem}" for problem in _problems(figures)]
+    stopped = [row for row in _by_topic(rows) if row["stopped"]]
+    for row in stopped[:_MAX_NOTED_STOPS]:
+        notes.append(f"{counted(row['stopped'], 'partition')} of topic {row['topic']} stopped: {row['problem']}")
+        notes.append(f"  hint: {row['advice']}")
+    if len(stopped) > _MAX_NOTED_STOPS:
+        notes.append(f"{counted(len(stopped), 'topic')} have stopped partitions: -o wide shows each problem")
+    return notes
+
+
+def reported_loss(session: Session, mirror: FoundMirror) -> str:
+    """What the last reports show of the records that are not copied."""
+    rows = _MirrorFigures(session, mirror).rows()
+    return _loss(_summed(rows), False) if rows else f"mirror {mirror.name} has not copied any topic"
+
+
+def _loss(total: ListedMirrorTopic, is_failed_over: bool) -> str:
+    if total["behind"] is None:
+        return "the number of records that are not copied is unknown"
+    records = f"{'at most ' if total['behind'] and not total['is_exact'] else ''}{counted(total['behind'], 'record')}"
+    if not total["is_exact"] and total["age_ms"]:
+        age = duration_text(total["age_ms"])
+        return f"not copied at the last report, {age} ago: {records}; later records are unknown"
+    if is_failed_over:
+        return f"only on the source: {records}"
+    return f"a failover without the source would lose {records} now"

@@ -1,0 +1,65 @@
+"""`mirror translate`: single offsets of the source, as offsets of the target."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from logctl.admin.contexts.session import Session
+from logctl.admin.listings.listing import View
+from logctl.admin.mirrors.finding import FoundMirror, find_mirror
+from logctl.admin.mirrors.listing import TRANSLATED_OFFSETS, TranslatedOffset
+from logctl.client.names import or_near
+from logctl.client.positions import TopicPartition
+from logctl.errors import UsageError
+from logctl.mirror.offset_map import Accuracy, OffsetTranslator
+from logctl.mirror.progress import CopyPosition
+
+_OFFSET: Final = re.compile(r"([a-zA-Z0-9._-]+):([0-9]{1,9})=([0-9]{1,19})")
+
+
+def translate_offsets(session: Session, name: str | None, words: Sequence[str]) -> View:
+    wanted = [_parse(word) for word in words]
+    mirror = find_mirror(session, name)
+    translator = OffsetTranslator(session.cluster, mirror.name)
+    translator.refresh(session.deadline)
+    positions = translator.positions()
+    items = [_translated(mirror, translator, positions, partition, offset) for partition, offset in wanted]
+    return TRANSLATED_OFFSETS.view(items)._replace(outcome="ok" if all(one["is_exact"] for one in items) else "failed")
+
+
+def _parse(word: str) -> tuple[TopicPartition, int]:
+    match = _OFFSET.fullmatch(word)
+    if match is None or int(match[3]) >= 1 << 63:
+        hint = "write TOPIC:PARTITION=OFFSET, as in orders:0=1500"
+        raise UsageError(f"{word!r} is not an offset of a partition", hint)
+    return (match[1], int(match[2])), int(match[3])
+
+
+def _translated(
+    mirror: FoundMirror,
+    translator: OffsetTranslator,
+    positions: Mapping[TopicPartition, CopyPosition],
+    partition: TopicPartition,
+    offset: int,
+) -> TranslatedOffset:
+    topic, number = partition
+    translation, problem = translator.translate(partition, offset), None
+    if translation is None:
+        problem = "the mirror has no position in this partition"
+        problem = or_near(problem, [topic], {name for name, _ in positions})
+    elif translation.accuracy is Accuracy.AHEAD:
+        problem = f"the copy ends at source offset {positions[partition].source_offset}; this is the end of the copy"
+    elif translation.accuracy is Accuracy.BEFORE_MAP:
+        problem = "the offset precedes the offset map; no copied record is missed from the target offset on"
+    return {
+        "mirror": mirror.name,
+        "topic": topic,
+        "partition": number,
+        "source_offset": offset,
+        "target_topic": mirror.definition.target_topic(topic),
+        "target_offset": None if translation is None else translation.offset,
+        "is_exact": problem is None,
+        "problem": problem,
+    }
