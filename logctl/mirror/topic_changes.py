@@ -40,15 +40,10 @@ def apply_topics(
     writer.write([*unrecorded, *(topic_entry(name, None) for name in plan.forgotten)], deadline)
     existing = [topic for topic in plan.topics.values() if not topic.is_new]
     _create(target, plan, deadline)
-    growing = _grow(target, plan, existing, deadline)
-    _change_settings(target, plan, existing, deadline)
-    without_defaults = [topic for topic in plan.topics.values() if topic.is_new and not topic.target_settings.values]
-    _wait(target, plan, growing, deadline)
-    for topic in without_defaults:
-        topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=True)
-    if without_defaults:
-        _change_settings(target, plan, without_defaults, deadline)
-        _wait(target, plan, set(), deadline)
+    changed = _grow(target, plan, existing, deadline) | _change_settings(target, plan, existing, deadline)
+    created = {topic.source for topic in plan.topics.values() if topic.is_new}
+    _wait(target, plan, [topic for topic in plan.topics.values() if topic.is_new or topic.target in changed], deadline)
+    _correct(target, plan, [topic for topic in plan.topics.values() if topic.source in created], deadline)
     records = {name: _record(topic) for name, topic in plan.topics.items()}
     writer.write([topic_entry(*pair) for pair in records.items() if plan.stored.get(pair[0]) != pair[1]], deadline)
     return [_mirrored(topic) for topic in plan.topics.values()], plan.stops
@@ -76,7 +71,8 @@ def _grow(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadlin
     return totals.keys() - failures.keys()
 
 
-def _change_settings(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadline: Deadline) -> None:
+def _change_settings(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadline: Deadline) -> set[str]:
+    """Returns the target topics that get other settings."""
     changes = {topic.target: topic.settings.changes for topic in topics if topic.settings.changes}
     failures = change_settings(target, changes, deadline)
     for topic in topics:
@@ -87,15 +83,24 @@ def _change_settings(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopi
             plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, error.message))
         else:
             plan.problems.append(error.message)
+    return changes.keys() - failures.keys()
 
 
-def _wait(target: Cluster, plan: TopicsPlan, growing: set[str], deadline: Deadline) -> None:
+def _correct(target: Cluster, plan: TopicsPlan, created: list[PlannedTopic], deadline: Deadline) -> None:
+    """The plan used the controller's defaults, if it had any. The brokers may have other defaults."""
+    for topic in created:
+        left_out = topic.settings.left_out
+        topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=False)
+        topic.settings.left_out.update(left_out)
+        for name in left_out:
+            topic.settings.changes.pop(name, None)
+    changed = _change_settings(target, plan, created, deadline)
+    _wait(target, plan, [topic for topic in created if topic.target in changed], deadline)
+
+
+def _wait(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadline: Deadline) -> None:
     """Read the changed topics until they have their partitions and settings."""
-    pending = {
-        topic.target: topic
-        for topic in plan.topics.values()
-        if topic.is_new or topic.settings.changes or topic.target in growing
-    }
+    pending = {topic.target: topic for topic in topics}
     patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff(0.01)
     while pending:
         settings = read_settings(target, pending, deadline)

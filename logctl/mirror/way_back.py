@@ -96,6 +96,7 @@ def first_positions(
             target_offset=end.source_offset,
             timestamp_ms=end.timestamp_ms,
             updated_ms=failed_over_ms,
+            caught_up_ms=failed_over_ms,
         )
         for (topic, number), end in ends.items()
         if topic_ids.get(topic) == end.source_topic_id

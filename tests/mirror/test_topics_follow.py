@@ -32,17 +32,18 @@ def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterPair]:
     with cluster_pair(tmp_path_factory.mktemp("pair"), AUTHORIZER) as pair:
         for side in pair:
             grant(side, MIRROR_USER, "all", "*")
-            side.logctl("acl", "add", "--principal", MIRROR_USER, "--operation", "all", "--group", "*", "--yes")
+            side.logctl("acl", "grant", "--principal", MIRROR_USER, "--operation", "all", "--group", "*", "--yes")
         pair.target.admin.change("broker", "1", {"log.retention.ms": "60000000"})
         yield pair
 
 
-def grant(side: MirrorSide, principal: str, operation: str, topic: str, *more: str) -> None:
-    side.logctl("acl", "add", "--principal", principal, "--operation", operation, "--topic", topic, "--yes", *more)
+def grant(side: MirrorSide, principal: str, operation: str, topic: str, flag: str = "--principal") -> None:
+    side.logctl("acl", "grant", flag, principal, "--operation", operation, "--topic", topic, "--yes", "--force")
 
 
 def revoke(side: MirrorSide, principal: str, topic: str) -> None:
-    side.logctl("acl", "remove", "--principal", principal, "--topic", topic, "--yes")
+    for flag in ("--principal", "--deny-principal"):
+        side.logctl("acl", "revoke", flag, principal, "--topic", topic, "--yes", "--force")
 
 
 def delete(side: MirrorSide, topic: str) -> None:
@@ -121,8 +122,8 @@ def test_each_missing_right_stops_its_topic_until_it_is_granted(pair: ClusterPai
         pair.source.create(name, 2)
         if name in ("right-grow", "right-set"):
             pair.target.create(name)
-        grant(side, MIRROR_USER, operation, name, "--deny")
-    pair.target.logctl("acl", "add", "--principal", MIRROR_USER, "--operation", "alter", "--cluster", "--yes")
+        grant(side, MIRROR_USER, operation, name, "--deny-principal")
+    pair.target.logctl("acl", "grant", "--principal", MIRROR_USER, "--operation", "alter", "--cluster", "--yes")
     definition = define(pair, "right")
     found = follow(pair, definition)
     assert {name: stop.cause for name, stop in found.stops.items()} == dict.fromkeys(denied, StopCause.NOT_AUTHORIZED)
@@ -174,7 +175,7 @@ def test_prefixes_in_both_directions_make_no_loop_even_with_equal_aliases(pair: 
 
 def test_acls_follow_and_only_the_mirrors_own_are_deleted(pair: ClusterPair) -> None:
     pair.source.create("acl")
-    for operation, *more in (("read",), ("write",), ("describe",), ("delete", "--deny")):
+    for operation, *more in (("read",), ("write",), ("describe",), ("delete", "--deny-principal")):
         grant(pair.source, "User:ann", operation, "acl", *more)
     grant(pair.source, "User:ann", "read", "elsewhere")
     grant(pair.target, "User:ann", "describe", "acl")
