@@ -30,6 +30,7 @@ COMMANDS: Final = {
     "connect": "logctl.cli.connect.connect",
     "registry": "logctl.cli.registry",
     "flink": "logctl.cli.flink",
+    "mirror": "logctl.cli.mirror.mirror",
     "service": "logctl.cli.service.service",
     "cluster": "logctl.cli.cluster.cluster",
     "dash": "logctl.cli.dash",

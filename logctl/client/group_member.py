@@ -169,7 +169,7 @@ class GroupMember:
             self._cluster.refresh(deadline, unknown)
 
     def _ask(self, request: Message, deadline: Deadline, accepted: Iterable[int] = errors.ERRORS) -> Any:
-        return _ask_coordinator(self._coordinators, self._group, request, deadline, accepted)
+        return ask_coordinator(self._coordinators, self._group, request, deadline, accepted)
 
     # -- the consumer protocol ---------------------------------------------------------------------------------------
 
@@ -293,11 +293,11 @@ def first_member(coordinators: Coordinators, group: str, deadline: Deadline) -> 
     """The instance id, or else the member id, of a classic group's first member; empty for an empty group."""
     from logctl.wire.messages.describe_groups import DescribeGroupsRequest
 
-    [described] = _ask_coordinator(coordinators, group, DescribeGroupsRequest(groups=[group]), deadline, ()).groups
+    [described] = ask_coordinator(coordinators, group, DescribeGroupsRequest(groups=[group]), deadline, ()).groups
     return next((member.group_instance_id or member.member_id for member in described.members), "")
 
 
-def _ask_coordinator(
+def ask_coordinator(
     coordinators: Coordinators, group: str, request: Message, deadline: Deadline, accepted: Iterable[int]
 ) -> Any:
     """The response of the group's coordinator. Raises for error codes other than the `accepted` ones."""

@@ -17,6 +17,10 @@ ControlEntry = tuple[str, bytes | None]
 """A key and its value; None deletes the key."""
 
 
+class UnreadableControl(OperationFailed):
+    """A record of the control topic is malformed, or has a later version."""
+
+
 def encode(fields: Mapping[str, Any]) -> bytes:
     return json.dumps({"version": VERSION, **fields}, separators=(",", ":")).encode()
 
@@ -31,12 +35,12 @@ def decode(value: bytes) -> dict[str, Any]:
 
 @contextmanager
 def reading(mirror: str, kind: str) -> Iterator[None]:
-    """Turns the errors of a malformed record into OperationFailed."""
+    """Turns the errors of a malformed record into UnreadableControl."""
     try:
         yield
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
         reason = f"it lacks the field {error}" if isinstance(error, KeyError) else error
-        raise OperationFailed(
+        raise UnreadableControl(
             f"cannot read the {kind} record of mirror {mirror}: {reason}",
             "use the version of logctl that runs the mirror, or a later one",
         ) from None

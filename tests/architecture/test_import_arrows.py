@@ -129,7 +129,7 @@ FOLDERS = {
         "config": "shell",
         "connect": "local service shell",
         "group": "shell",
-        "mirror": "",
+        "mirror": "service shell",
         "local": "service shell",
         "node": "local shell",
         "record": "shell",

@@ -1,4 +1,4 @@
-"""Topics that hold the state of a schema registry, Connect or SQL, and what a change to such a topic loses.
+"""Topics that hold the state of a schema registry, Connect, SQL or a mirror, and what a change to them loses.
 
 Brokers do not mark these topics as internal. They are recognised by their customary names, and by the descriptions of
 the services that have run on this machine.
@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.operation import Plan
+from logctl.mirror.names import mirror_of_topic
 
 
 class ServiceContent(NamedTuple):
@@ -52,6 +53,11 @@ _CONTENTS: Final = {
         "the states and counters of the queries are lost until the SQL service reports them again",
         "the SQL service needs exactly one partition, and will not start again",
     ),
+    "mirror": ServiceContent(
+        "the state of a mirror",
+        "the mirror can neither continue nor translate offsets; `logctl mirror delete` removes a mirror as a whole",
+        "the mirror needs exactly one partition, and will not start again",
+    ),
 }
 _BY_NAME: Final = {
     "_schemas": "schemas",
@@ -71,6 +77,8 @@ def local_service_topics(cluster_id: str | None) -> dict[str, str]:
 
 def service_content(topic: str, local: Mapping[str, str]) -> ServiceContent | None:
     """None for an ordinary topic. `local`: from `local_service_topics`. Pure."""
+    if mirror_of_topic(topic) is not None:
+        return _CONTENTS["mirror"]
     match = _OF_CONNECT.fullmatch(topic)
     return _CONTENTS.get(local.get(topic) or (match[1] if match else _BY_NAME.get(topic, "")))
 

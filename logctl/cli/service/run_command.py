@@ -12,7 +12,7 @@ itself. `call.ask` prompts in the first process, and gives the same answers in t
 from __future__ import annotations
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
 import typer
@@ -78,29 +78,70 @@ class ServiceCall(NamedTuple):
     ask: Callable[[str], str]
 
 
-def service_command(kind: str, *, writes: bool = True) -> Callable[[Callable[..., ServiceMain]], Command]:
-    """(ServiceCall, ...) -> the service's main function. `writes`: a read-only context refuses the service."""
+class ServiceLaunch(NamedTuple):
+    """`mode`: the option --detach or --systemd-unit if one was given. `timeout_s`: the value of --timeout."""
+
+    ask: Callable[[str], str]
+    mode: str | None
+    timeout_s: float
+
+    def call(self, target: ClusterTarget, *, writes: bool = True) -> ServiceCall:
+        """Resolve a cluster. `writes`: a read-only context is refused."""
+        return _call(target, self.ask, writes)
+
+
+PreparedService = tuple[ServiceCall, "ServiceMain"]
+"""The cluster that holds the service's state, and the main function."""
+
+
+def service_command(
+    kind: str, *, writes: bool = True, without: Collection[str] = ()
+) -> Callable[[Callable[..., ServiceMain]], Command]:
+    """(ServiceCall, ...) -> the service's main function. `writes`: a read-only context refuses the service. `without`:
+    as in `with_flags`."""
 
     def decorate(command: Callable[..., ServiceMain]) -> Command:
         def run(common: dict[str, Any], own: dict[str, Any]) -> None:
-            def prepare(ask: Callable[[str], str]) -> tuple[ServiceCall, ServiceMain]:
+            def prepare(ask: Callable[[str], str]) -> PreparedService:
                 call = _call(target_of(common), ask, writes)
                 return call, command(call, **own)
 
-            _check(common)
-            if common["announce"] is not None:
-                _run_detached(kind, common, prepare)
-            elif common["systemd_unit"]:
-                _print_unit(kind, common, prepare)
-            else:
-                _start(kind, common, prepare)
+            _run(kind, common, prepare)
 
-        return with_flags(command, _FLAGS, run)
+        return with_flags(command, _FLAGS, run, without)
 
     return decorate
 
 
-_Prepare = Callable[[Callable[[str], str]], tuple[ServiceCall, "ServiceMain"]]
+def service_command_with_own_clusters(
+    kind: str, timeout_help: str
+) -> Callable[[Callable[..., PreparedService]], Command]:
+    """For a service whose own options name its clusters, in place of the connection flags:
+    (ServiceLaunch, ...) -> PreparedService. A command that has done its work without a service raises typer.Exit."""
+    flags = {name: flag for name, flag in _FLAGS.items() if name not in CONNECTION_FLAGS}
+    flags["timeout"] = Annotated[str, typer.Option("--timeout", metavar="DURATION", help=timeout_help)], "60s"
+
+    def decorate(command: Callable[..., PreparedService]) -> Command:
+        def run(common: dict[str, Any], own: dict[str, Any]) -> None:
+            mode = "--detach" if common["detach"] else "--systemd-unit" if common["systemd_unit"] else None
+            _run(kind, common, lambda ask: command(ServiceLaunch(ask, mode, parse_timeout_s(common["timeout"])), **own))
+
+        return with_flags(command, flags, run)
+
+    return decorate
+
+
+_Prepare = Callable[[Callable[[str], str]], PreparedService]
+
+
+def _run(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
+    _check(common)
+    if common["announce"] is not None:
+        _run_detached(kind, common, prepare)
+    elif common["systemd_unit"]:
+        _print_unit(kind, common, prepare)
+    else:
+        _start(kind, common, prepare)
 
 
 def _check(common: dict[str, Any]) -> None:

@@ -24,7 +24,7 @@ What a command needs beyond the flags is imported when it runs: help and usage e
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -275,15 +275,18 @@ def required(value: Any, sentence: str) -> Any:
 
 
 def with_flags(
-    command: Callable[..., Any], flags: Flags, run: Callable[[dict[str, Any], dict[str, Any]], int | None]
+    command: Callable[..., Any],
+    flags: Flags,
+    run: Callable[[dict[str, Any], dict[str, Any]], int | None],
+    without: Collection[str] = (),
 ) -> Command:
-    """A function that Typer sees with the command's own parameters and then the flags."""
+    """A function that Typer sees with the command's own parameters and then the flags. `without`: flags of services
+    that the noun has, and this command does not use."""
     name = getattr(command, "catalogue_name", "")
     noun = name.partition(" ")[0] or command.__module__.removeprefix("logctl.cli.").partition(".")[0]
     if "bootstrap" in flags:
         offered = [flag for flag, users in _SERVICE_USERS.items() if name in users or noun in users]
-        is_service = "systemd_unit" in flags  # the SQL service runs no query of Flink
-        flags = flags | {flag: _SERVICE_FLAGS[flag] for flag in offered if flag != "flink_url" or not is_service}
+        flags = flags | {flag: _SERVICE_FLAGS[flag] for flag in offered if flag not in without}
         if name.startswith("mirror "):
             flags = {"mirror_target": (options.MirrorTarget, None), **flags}
     own = list(inspect.signature(command).parameters.values())[1:]

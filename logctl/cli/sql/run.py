@@ -46,7 +46,7 @@ _IdleAfter = Annotated[
 ]
 
 
-@service_command("sql")
+@service_command("sql", without=("flink_url",))
 def run_command(
     call: ServiceCall,
     state_dir: _StateDir = None,

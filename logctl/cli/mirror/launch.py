@@ -1,0 +1,140 @@
+"""From the options of `mirror run` to the service, a single pass or a dry run."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
+
+import typer
+
+from logctl.admin.contexts.record_settings import record_settings
+from logctl.admin.contexts.service_kinds import REGISTRY
+from logctl.admin.contexts.services import service_settings
+from logctl.admin.contexts.session import session_with
+from logctl.admin.contexts.target import named_cluster
+from logctl.admin.listings.cells import counted
+from logctl.admin.listings.text import neutral
+from logctl.admin.listings.units import size_text
+from logctl.cli.mirror.run_options import durations_s, rate_bytes_per_s, requested_definition
+from logctl.cli.service.run_command import PreparedService, ServiceCall, ServiceLaunch
+from logctl.cli.shell import output
+from logctl.client.deadline import Deadline
+from logctl.client.routing import Cluster
+from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.instance_status import MirrorProblem
+from logctl.services.mirror.settings import MirrorSettings, MirrorSource, MirrorTiming
+
+if TYPE_CHECKING:
+    from logctl.admin.mirrors.schemas import SchemaCopier
+    from logctl.services.mirror.single_pass import PassResult
+    from logctl.services.runtime import Service
+
+_REGISTRY_TIMEOUT_S: Final = 15.0
+_SHOWN_FAILURES: Final = 50
+
+
+def prepare_mirror(
+    launch: ServiceLaunch, options: Mapping[str, Any], once: bool, dry_run_form: output.Format | None
+) -> PreparedService:
+    """Raises UsageError and Declined; typer.Exit after a dry run."""
+    timing, rate = MirrorTiming(*durations_s(options)), rate_bytes_per_s(options)
+    source = _resolve(launch, options, "from", "source", writes=False)
+    target = _resolve(launch, options, "to", "target", writes=dry_run_form is None)
+    requested = requested_definition(options, source.target.context, target.target.context)
+    if dry_run_form is not None:
+        raise typer.Exit(_show_dry_run(source, target, requested, dry_run_form, launch.timeout_s))
+    if once:
+        for call in (source, target):
+            with call.approach.client() as client:
+                Cluster(client).refresh(Deadline(launch.timeout_s))
+
+    def main(service: Service) -> None:
+        from logctl.services.mirror.supervisor import copy_once, serve
+
+        with _registries(source, target) as schemas:
+            settings = MirrorSettings(requested, _mirror_source(source), timing, rate, schemas)
+            if once:
+                _summarize(requested.name, copy_once(service, settings))
+            else:
+                serve(service, settings)
+
+    return target, main
+
+
+def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side: str, *, writes: bool) -> ServiceCall:
+    registry = options.get(f"{side}-registry")
+    if registry is not None and not options.get("schemas"):
+        raise UsageError(f"--{side}-registry requires --schemas")
+    call = launch.call(named_cluster(options[name])._replace(registry=registry), writes=writes)
+    service_settings(REGISTRY, call.target, call.approach)  # refuses an invalid URL
+    if record_settings(call.target, call.approach).masks:
+        raise Declined(
+            f"masking rules are in force for the {side}, and a mirror copies records without masks",
+            "run the mirror with contexts that have no masking rules",
+        )
+    return call
+
+
+def _mirror_source(call: ServiceCall) -> MirrorSource:
+    context = call.approach.context
+    return MirrorSource(call.approach.client, None if context is None else context.cluster_id)
+
+
+def _show_dry_run(
+    source: ServiceCall, target: ServiceCall, requested: MirrorDefinition, form: output.Format, timeout_s: float
+) -> int:
+    raise UsageError("--dry-run is not available yet")
+
+
+class _RegistrySchemas:
+    """Loads the libraries for schemas only when a definition asks for schemas."""
+
+    def __init__(self, source: Cluster, target: Cluster) -> None:
+        self._clusters = source, target
+
+    @cached_property
+    def _copier(self) -> SchemaCopier:
+        from logctl.admin.mirrors.schemas import SchemaCopier
+
+        return SchemaCopier(*self._clusters)
+
+    def check(self, deadline: Deadline) -> None:
+        from logctl.admin.mirrors.schemas import mirror_registries
+
+        mirror_registries(*self._clusters, deadline)
+
+    def copy(self, definition: MirrorDefinition, topics: Collection[str], deadline: Deadline) -> list[MirrorProblem]:
+        return self._copier(definition, topics, deadline)
+
+
+@contextmanager
+def _registries(source: ServiceCall, target: ServiceCall) -> Iterator[_RegistrySchemas]:
+    with (
+        session_with(source.approach, source.target, _REGISTRY_TIMEOUT_S) as reading,
+        session_with(target.approach, target.target, _REGISTRY_TIMEOUT_S) as writing,
+    ):
+        yield _RegistrySchemas(reading.cluster, writing.cluster)
+
+
+def _summarize(mirror: str, result: PassResult) -> None:
+    """Raises OperationFailed if something was not copied."""
+    from logctl.services.mirror.status_report import stop_sentences
+
+    done = result.partitions - len(result.stops)
+    output.write(
+        f"mirror {mirror} copied {counted(result.records, 'record')} ({size_text(result.size_bytes)}); {done} of "
+        f"{counted(result.partitions, 'partition')} in {counted(result.topics, 'topic')} reached the source's end\n"
+    )
+    failures = stop_sentences(result.stops)
+    failures += ["; ".join(filter(None, (problem, advice))) for _, problem, advice in result.problems]
+    for sentence in failures[:_SHOWN_FAILURES]:
+        output.warn(neutral(sentence))
+    if len(failures) > _SHOWN_FAILURES:
+        output.warn(f"{len(failures) - _SHOWN_FAILURES} more are not shown")
+    if failures:
+        counts = {"stopped partition": len(result.stops), "other problem": len(result.problems)}
+        found = " and ".join(counted(count, noun) for noun, count in counts.items() if count)
+        raise OperationFailed(f"mirror {mirror} is incomplete: {found}", f"see `logctl mirror status {mirror}`")

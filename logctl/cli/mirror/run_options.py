@@ -1,0 +1,130 @@
+"""The options of `mirror run`, from the command line and from a YAML file with the same names."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from logctl.amounts import size_bytes
+from logctl.durations import parse_timeout_s
+from logctl.errors import UsageError
+from logctl.files import yaml_text
+from logctl.files.text import read_text
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.names import check_mirror_name
+
+_FIELDS: Final[Mapping[str, type]] = {
+    "from": str, "to": str, "mirror": str, "source-alias": str, "target-alias": str,
+    "topics": list, "exclude": list, "groups": list, "exclude-groups": list,
+    "prefix": bool, "acls": bool, "schemas": bool, "source-registry": str, "target-registry": str,
+    "replication-factor": int, "rate": str,
+    "session-timeout": str, "topic-interval": str, "group-interval": str, "status-interval": str,
+}  # fmt: skip
+_KINDS: Final = {str: "text", list: "a list of patterns", bool: "true or false", int: "a whole number"}
+_DURATIONS: Final = {
+    "session-timeout": ("10s", 1, 1800),
+    "topic-interval": ("10s", 0.1, 3600),
+    "group-interval": ("5s", 0.1, 3600),
+    "status-interval": ("2s", 0.1, 300),
+}
+"""Default, and the limits in seconds."""
+_ALIAS: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
+_TOPIC_PATTERN: Final = re.compile(r"(?:[A-Za-z0-9._*?-]|\[!?[A-Za-z0-9._-]+\])+")
+_MAX_FILE_BYTES: Final = 256 << 10
+_MAX_PATTERN_BYTES: Final = 256 << 10
+_RATES: Final = range(1024, 1 << 50)
+
+
+def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]:
+    """The options that are set, by their names in a file. `given` is the command line, which takes precedence."""
+    options = {} if path is None else _read_file(path)
+    options.update({name: value for name, value in given.items() if value is not None and value != []})
+    for name, cluster in (("from", "source"), ("to", "target")):
+        if name not in options:
+            raise UsageError(f"the {cluster} cluster is not named", f"give --{name} with a context or HOST:PORT")
+    return options
+
+
+def _read_file(path: str) -> dict[str, Any]:
+    hint = f"the fields are {', '.join(_FIELDS)}"
+    document = yaml_text.load(read_text(path, "the mirror's options", max_bytes=_MAX_FILE_BYTES), path)
+    if not isinstance(document, dict):
+        raise UsageError(f"{path}: the file must have fields such as `from: old`", hint)
+    for name, value in document.items():
+        if (kind := _FIELDS.get(name)) is None:
+            raise UsageError(f"{path}: unknown field {name!r}", hint)
+        if kind is list and isinstance(value, str):
+            document[name] = value = [value]
+        if name == "rate" and type(value) is int:
+            document[name] = value = str(value)
+        if type(value) is not kind or (kind is list and not all(isinstance(item, str) for item in value)):
+            quote = "put names that YAML reads as numbers in quotes" if kind in (str, list) else ""
+            raise UsageError(f"{path}: {name} must be {_KINDS[kind]}", quote)
+    if document.get("topics") == []:
+        raise UsageError(f"{path}: topics is empty", "name a topic, or leave the field out to copy all topics")
+    return document
+
+
+def requested_definition(options: Mapping[str, Any], source: str | None, target: str | None) -> MirrorDefinition:
+    """`source` and `target` are the names of the clusters' contexts. Raises UsageError."""
+    aliases = options.get("source-alias", source or "source"), options.get("target-alias", target or "target")
+    for alias in aliases:
+        if not _ALIAS.fullmatch(alias):
+            raise UsageError(f"{alias!r} is not a valid alias", "use 1 to 63 letters, digits, '.', '_' or '-'")
+    if aliases[0] == aliases[1]:
+        raise UsageError(f"source and target are both named {aliases[0]}", "name two clusters, with different aliases")
+    name = options.get("mirror", aliases[0])
+    check_mirror_name(name)
+    if not 1 <= options.get("replication-factor", 1) <= 0x7FFF:
+        raise UsageError("--replication-factor must be between 1 and 32767")
+    _check_patterns(options)
+    return MirrorDefinition(
+        name=name,
+        source=options["from"],
+        source_cluster_id="",
+        source_alias=aliases[0],
+        target_alias=aliases[1],
+        has_prefix=options.get("prefix", False),
+        topics=tuple(options.get("topics", "*")),
+        excluded_topics=tuple(options.get("exclude", ())),
+        groups=tuple(options.get("groups", "*")),
+        excluded_groups=tuple(options.get("exclude-groups", ())),
+        copies_acls=options.get("acls", False),
+        copies_schemas=options.get("schemas", False),
+        replication_factor=options.get("replication-factor"),
+    )
+
+
+def _check_patterns(options: Mapping[str, Any]) -> None:
+    topics = [*options.get("topics", ()), *options.get("exclude", ())]
+    groups = [*options.get("groups", ()), *options.get("exclude-groups", ())]
+    if sum(len(ascii(pattern)) + 4 for pattern in (*topics, *groups)) > _MAX_PATTERN_BYTES:
+        raise UsageError("the patterns have more than 256 KiB", "replace lists of names by patterns such as 'orders-*'")
+    for pattern in topics:
+        if not _TOPIC_PATTERN.fullmatch(pattern):
+            raise UsageError(
+                f"no topic can match {pattern!r}",
+                "give a name or a shell pattern such as 'orders-*', and repeat the option for each",
+            )
+    if "" in groups:
+        raise UsageError("a group pattern is empty", "give a name or a shell pattern such as 'billing-*'")
+
+
+def durations_s(options: Mapping[str, Any]) -> list[float]:
+    """The session timeout, and the intervals of topics, groups and the status."""
+    found = []
+    for name, (default, least_s, most_s) in _DURATIONS.items():
+        found.append(parse_timeout_s(options.get(name, default)))
+        if not least_s <= found[-1] <= most_s:
+            raise UsageError(f"--{name} must be between {least_s:g}s and {most_s // 60}m")
+    return found
+
+
+def rate_bytes_per_s(options: Mapping[str, Any]) -> int | None:
+    if "rate" not in options:
+        return None
+    rate = size_bytes(options["rate"].removesuffix("/s"))
+    if rate is None or not _RATES.start <= rate < _RATES.stop:
+        raise UsageError(f"--rate must be at least 1KiB a second, such as 50MiB, not {options['rate']!r}")
+    return int(rate)

@@ -1,0 +1,123 @@
+"""The checks before a mirror runs, and the definition that its instances then share."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from logctl.client.deadline import Deadline
+from logctl.client.link import NotOffered
+from logctl.client.routing import Cluster
+from logctl.errors import AccessDenied, Declined, LogctlError, OperationFailed, UsageError
+from logctl.mirror import names
+from logctl.mirror.control import MirrorControl
+from logctl.mirror.control_json import UnreadableControl
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.state_reader import UnreadableMirrorState
+from logctl.mirror.way_back import find_reversed
+from logctl.wire import errors
+
+_REFUSALS: Final = (AccessDenied, Declined, UsageError, NotOffered, UnreadableControl, UnreadableMirrorState)
+_FINAL_NAMES: Final = frozenset(info.name for info in errors.ERRORS.values() if not info.retriable) - {
+    "UNKNOWN_SERVER_ERROR",
+    "BROKER_NOT_AVAILABLE",
+    "INVALID_REPLICATION_FACTOR",
+}
+_OPTIONS: Final = {
+    "topics": "--topic",
+    "excluded_topics": "--exclude",
+    "groups": "--group",
+    "excluded_groups": "--exclude-group",
+    "copies_acls": "--acls",
+    "copies_schemas": "--schemas",
+    "replication_factor": "--replication-factor",
+    "source": "--from",
+    "source_alias": "--source-alias",
+    "target_alias": "--target-alias",
+}
+
+
+def is_refusal(error: LogctlError) -> bool:
+    """Whether waiting cannot remove the error."""
+    return isinstance(error, _REFUSALS) or error.kafka_name in _FINAL_NAMES
+
+
+def explained(error: LogctlError, mirror: str) -> LogctlError:
+    """The error, with advice for a refusal of the mirror's own group, topics or transactional ids."""
+    grant = "on the target, grant the mirror's user"
+    group, topics = names.mirror_group(mirror), f"{names.TOPIC_PREFIX}{mirror}."
+    if error.kafka_name == "INVALID_SESSION_TIMEOUT":
+        error.hint = "choose a --session-timeout that the target's brokers allow"
+    elif error.kafka_name == "INCONSISTENT_GROUP_PROTOCOL":
+        error.hint = f"stop the other programs that use group {group}, or choose another --mirror name"
+    elif error.kafka_name == "GROUP_AUTHORIZATION_FAILED" and group in error.message:
+        error.hint = f"{grant} Read on group {group}"
+    elif error.kafka_name == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED":
+        error.hint = f"{grant} Write on the transactional ids with the prefix {group}."
+    elif isinstance(error, AccessDenied) and topics in error.message:
+        error.hint = f"{grant} Create, Read, Write and DescribeConfigs on the topics with the prefix {topics}"
+    return error
+
+
+def refuse_failed_over(control: MirrorControl) -> None:
+    if control.phase.is_failed_over:
+        raise Declined(
+            f"mirror {control.name} has failed over, and copies nothing any more",
+            "swap --from and --to to copy new records back, or forget the mirror with "
+            f"`logctl mirror delete {control.name}`",
+        )
+
+
+def resolve_definition(
+    requested: MirrorDefinition,
+    source: Cluster,
+    target: Cluster,
+    control: MirrorControl,
+    expected_source_id: str | None,
+    deadline: Deadline,
+) -> MirrorDefinition:
+    """The definition to run with; nothing is written. Raises UsageError, Declined, and the clusters' errors."""
+    source_id = source.refresh(deadline).cluster_id
+    if not source_id:
+        raise OperationFailed(f"the source {requested.source} reports no cluster id")
+    if expected_source_id not in (None, source_id):
+        raise Declined(
+            f"context {requested.source} expects cluster {expected_source_id}, but is connected to cluster {source_id}",
+            "check the context's bootstrap address",
+        )
+    if source_id == target.refresh(deadline).cluster_id:
+        raise UsageError(f"--from and --to are the same cluster, {source_id}", "name two different clusters")
+    definition = requested._replace(source_cluster_id=source_id)
+    if (stored := control.definition) is not None:
+        refuse_other_mirror(stored, definition)
+        if stored.reverses is not None:
+            return definition._replace(reverses=stored.reverses)
+    return definition._replace(reverses=find_reversed(source, target, deadline, definition))
+
+
+def refuse_other_mirror(stored: MirrorDefinition, wanted: MirrorDefinition) -> None:
+    """The stored positions hold only for one source and one naming of the copies. Raises UsageError."""
+    name = stored.name
+    other_name = f"choose another name with --mirror, or forget the mirror with `logctl mirror delete {name}`"
+    if stored.source_cluster_id != wanted.source_cluster_id:
+        raise UsageError(
+            f"mirror {name} copies from cluster {stored.source_cluster_id} ({stored.source}), but {wanted.source} is "
+            f"cluster {wanted.source_cluster_id}",
+            other_name,
+        )
+    if stored.target_topic("") != wanted.target_topic(""):
+        prefix = stored.target_topic("")
+        naming = f"gives its copies the prefix {prefix!r}" if prefix else "keeps the names of topics"
+        same = f"give --prefix --source-alias {stored.source_alias}" if prefix else "leave out --prefix"
+        raise UsageError(f"mirror {name} {naming}, and that cannot be changed", f"{same}, or {other_name}")
+
+
+def definition_changes(before: MirrorDefinition, after: MirrorDefinition) -> str:
+    """For the log, in terms of the options."""
+
+    def text(value: object) -> str:
+        if isinstance(value, bool):
+            return "on" if value else "off"
+        return (" ".join(value) if isinstance(value, tuple) else str(value or "")) or "none"
+
+    pairs = {option: (getattr(before, field), getattr(after, field)) for field, option in _OPTIONS.items()}
+    return "; ".join(f"{option} {text(new)} (was {text(old)})" for option, (old, new) in pairs.items() if old != new)
