@@ -57,7 +57,7 @@ for commands or flags that the shell alone has."""
 
 HEADINGS: Final = {
     "Run nodes": ("up", "down", "node", "engine"),
-    "Run services": ("registry", "connect", "flink", "service"),
+    "Run services": ("registry", "connect", "flink", "mirror", "service"),
     "Monitor a cluster": ("dash", "observe", "cluster"),
     "Topics, records and consumers": ("topic", "record", "group", "stream", "txn", "config"),
     "SQL": ("sql", "query"),

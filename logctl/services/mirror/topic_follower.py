@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Collection, Iterable
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -16,8 +15,6 @@ from logctl.mirror.instance_status import MirrorProblem
 from logctl.mirror.progress import PartitionStop
 from logctl.mirror.topic_changes import apply_topics
 from logctl.mirror.topic_plan import TopicsPlan, plan_topics
-
-_LOG: Final = logging.getLogger(__name__)
 
 SchemaCopy = Callable[[MirrorDefinition, Collection[str], Deadline], Iterable[MirrorProblem]]
 """Copies the schemas for a definition and its source topics. The command line supplies it, because services may not
@@ -37,7 +34,15 @@ class FollowedTopics(NamedTuple):
 class TopicFollower:
     """Belongs to one thread, as do its two clusters."""
 
-    def __init__(self, source: Cluster, target: Cluster, name: str, copy_schemas: SchemaCopy | None = None) -> None:
+    def __init__(
+        self,
+        source: Cluster,
+        target: Cluster,
+        name: str,
+        copy_schemas: SchemaCopy | None = None,
+        log: Callable[[str], None] = lambda message: None,
+    ) -> None:
+        self._log = log
         self._source = source
         self._target = target
         self._control = ControlReader(target, name)
@@ -54,7 +59,7 @@ class TopicFollower:
         topics, stops = apply_topics(self._target, plan, deadline)
         for name in plan.topics.keys() - stops.keys():
             if changes[name]:
-                _LOG.info("topic %s on the target: %s", plan.topics[name].target, "; ".join(changes[name]))
+                self._log(f"Topic {plan.topics[name].target} on the target: {'; '.join(changes[name])}")
         self._log_left_out(plan)
         problems = [MirrorProblem("topics", problem) for problem in plan.problems]
         if definition.copies_acls:
@@ -73,18 +78,18 @@ class TopicFollower:
         except LogctlError as error:
             return [MirrorProblem("acls", error.message, error.hint)]
         if plan.to_add or plan.to_delete:
-            _LOG.info("ACLs on the target: %d added, %d deleted", len(plan.to_add), len(plan.to_delete))
+            self._log(f"ACLs on the target: {len(plan.to_add)} added, {len(plan.to_delete)} deleted")
         return []
 
     def _log_left_out(self, plan: TopicsPlan) -> None:
         """Each line is logged once."""
-        lines = {f"topic {name} is left out: {reason}" for name, reason in plan.skipped.items()} | {
-            f"setting {setting} of topic {name} is left out: {reason}"
+        lines = {f"Topic {name} is left out: {reason}" for name, reason in plan.skipped.items()} | {
+            f"Setting {setting} of topic {name} is left out: {reason}"
             for name, topic in plan.topics.items()
             for setting, reason in topic.settings.left_out.items()
         }
         for line in sorted(lines - self._left_out):
-            _LOG.info("%s", line)
+            self._log(line)
         self._left_out = lines
 
 
