@@ -256,6 +256,21 @@ class Client:
                 link.resume()
 
 
+def await_response(clients: Sequence[Client], wait_s: float) -> None:
+    """Serve the connections of several clients of one thread until a response arrives or a connection closes, for at
+    most `wait_s`."""
+    deadline = Deadline(wait_s)
+    responses = sum(client._traffic.responses for client in clients)
+    while busy := [link for client in clients for link in client._links.values() if link.busy]:
+        _advance(busy, min([deadline.left_s, *(link.throttled_s for link in busy if link.keeps_back)]))
+        for link in busy:
+            link.resume()
+        has_arrived = responses != sum(client._traffic.responses for client in clients)
+        if has_arrived or deadline.expired or any(link.state is State.CLOSED for link in busy):
+            return
+    deadline.pause(wait_s)
+
+
 def _advance(links: list[Link], timeout_s: float) -> bool:
     """Wait until sockets are ready, and serve them; False when none was in time."""
     with selectors.DefaultSelector() as selector:

@@ -73,10 +73,11 @@ class State(Enum):
 class Traffic:
     """What all connections of a client have sent and received."""
 
-    __slots__ = ("bytes_received", "bytes_sent", "requests")
+    __slots__ = ("bytes_received", "bytes_sent", "requests", "responses")
 
     def __init__(self) -> None:
         self.requests = 0
+        self.responses = 0
         self.bytes_sent = 0
         self.bytes_received = 0
 
@@ -475,6 +476,7 @@ class Link:
             self._login_answered(call)
         else:
             self._answered += 1
+            self._traffic.responses += 1
             self._heed_throttle(call.response)
 
     def _heed_throttle(self, response: Any) -> None:

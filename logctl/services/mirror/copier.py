@@ -1,16 +1,68 @@
-"""Copies partitions exactly once: batches and positions are written in one transaction."""
+"""Copies partitions exactly once: batches and positions are written in one transaction.
+
+Theory of operation
+-------------------
+A partition is read only after a check of its target partition has passed (target_check.py). Batches go from the source
+reader to the partition's lane, and from there to the target (target_writer.py). Each acknowledgement adds runs to the
+partition. When a commit is due, no further batch is sent; once no batch is in flight or in doubt, the positions behind
+the acknowledged batches are written, and the transaction commits. Unsent batches stay for the next transaction.
+
+A fault has one of three consequences:
+
+- The target refuses a batch without appending it, or the source stops: the partition stops behind its acknowledged
+  batches, and the transaction goes on.
+- The transaction has batches that must not commit (foreign records between them, lost records before them, replaced
+  timestamps): it is aborted. Its partitions are checked, and those that pass are read again from their positions.
+- The outcome of a request stays unknown, or the producer is fenced: CopierLost.
+
+A stopped partition is tried again at each check, and its stop ends when the step that failed succeeds.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import math
+import time
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from typing import Final
 
-from logctl.client.positions import TopicPartition
+from logctl.client.connections import await_response
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.partition_offsets import edges
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
+from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.mirror.definition import MirroredTopic
+from logctl.mirror.positions import PositionLog
 from logctl.mirror.progress import CopyPosition, PartitionStop
-from logctl.services.mirror.copier_types import CopierLimits, CopierProgress
+from logctl.services.mirror import target_stops
+from logctl.services.mirror.copier_partition import UNKNOWN_OFFSET, CopiedPartition, StopOrigin
+from logctl.services.mirror.copier_types import CopierLimits, CopierLost, CopierProgress, PartitionProgress
+from logctl.services.mirror.source_reader import SourceBatches, SourceReader, SourceStopped
+from logctl.services.mirror.target_check import TargetCheck, known_offsets, with_foreign_gaps
+from logctl.services.mirror.target_state import StateWriter
+from logctl.services.mirror.target_transaction import TargetTransaction, lost_when_away
+from logctl.services.mirror.target_writer import REFUSALS, BatchAppended, BatchRefused, TargetWriter
+from logctl.wire import errors
 
-Partitions = Mapping[TopicPartition, MirroredTopic]
+_QUEUE_BYTES: Final = 16 << 20
+_MAX_RUNS: Final = 50_000
+"""A transaction commits early with so many runs, which are held in memory."""
+_PARTITIONS_PER_INTERVAL: Final = 200
+"""A commit costs a marker and a position for each partition, so each 200 partitions add one commit interval."""
+_MAX_INTERVALS: Final = 5
+_FIRST_RETRY_S: Final = 0.05
+_MAX_RETRY_S: Final = 1.0
+_CLOSE_S: Final = 2.0
+_SOURCE_OFFSETS_S: Final = 4.0
+_PRODUCER_STATE_LOST: Final = frozenset(
+    (
+        errors.OUT_OF_ORDER_SEQUENCE_NUMBER,
+        errors.DUPLICATE_SEQUENCE_NUMBER,
+        errors.UNKNOWN_PRODUCER_ID,
+        errors.UNKNOWN_TOPIC_ID,
+    )
+)
 
 
 class Copier:
@@ -20,40 +72,423 @@ class Copier:
     def __init__(
         self, source: Cluster, target: Cluster, name: str, transactional_id: str, limits: CopierLimits
     ) -> None:
-        self._progress = CopierProgress({})
+        self._source = source
+        self._target = target
+        self._name = name
+        self._limits = limits
+        self._transaction = TargetTransaction(target, transactional_id, limits)
+        self._writer = TargetWriter(target, self._transaction, limits)
+        self._state = StateWriter(target, name, self._writer, limits.request_timeout_s)
+        self._check = TargetCheck(target, self._source_starts)
+        self._reader = SourceReader(source, {})
+        self._log = PositionLog()
+        self._parts: dict[TopicPartition, CopiedPartition] = {}
+        self._accepted: dict[TopicPartition, PartitionStop] = {}
+        self._is_started = False
+        self._records = self._size_bytes = 0
+        self._source_problem: str | None = None
+        self._target_problem: str | None = None
+        self._write_problems: dict[CopiedPartition, str] = {}
+        self._polled_ms = -1
+        self._unchecked: set[CopiedPartition] = set()
+        self._check_all_at_s = self._check_unchecked_at_s = 0.0
+        self._retry_s = _FIRST_RETRY_S
+        self._has_new_acceptance = False
+        self._begin()
+
+    def _begin(self) -> None:
+        """`_changed`: the partitions whose position the next commit stores."""
+        self._changed: set[CopiedPartition] = set()
+        self._began_s: float | None = None
+        self._must_abort = False
+        self._open_records = self._open_bytes = self._open_runs = 0
+        self._writer.next_transaction()
+
+    # -- the caller's side -------------------------------------------------------------------------------------------
 
     def fence(self) -> None:
         """Take the transactional id, and wait until its open transaction has ended.
 
         Raises CopierLost while the target is away; AccessDenied, NotOffered or OperationFailed if it refuses."""
-        raise NotImplementedError
+        self._halt()
+        with self._halting():
+            self._transaction.fence()
 
     def start(
-        self, partitions: Partitions, first_positions: Mapping[TopicPartition, CopyPosition] | None = None
+        self,
+        partitions: Mapping[TopicPartition, MirroredTopic],
+        first_positions: Mapping[TopicPartition, CopyPosition] | None = None,
     ) -> None:
         """Load the positions. `first_positions` apply to partitions without a stored position; other such partitions
         start at the source's first record. Raises as `fence` does."""
-        raise NotImplementedError
+        with self._halting(), lost_when_away():
+            deadline = Deadline(self._limits.transaction_timeout_ms / 1000)
+            self._state.open(deadline.at_most(self._limits.request_timeout_s))
+            self._log = PositionLog.load(self._target, self._name, partitions, deadline)
+        parts = {}
+        for source, topic in partitions.items():
+            part = CopiedPartition(source, topic, self._log.position(source), (first_positions or {}).get(source))
+            if (old := self._parts.get(source)) is not None:
+                part.source_end, part.source_seen_ms = old.source_end, old.source_seen_ms
+                if old.position.updated_ms == part.position.updated_ms:
+                    part.stop, part.stop_origin = old.stop, old.stop_origin
+                    if old.is_suspect:
+                        part.suspect()
+            parts[source] = part
+        self._parts, self._write_problems, self._unchecked = parts, {}, set()
+        self._reader = SourceReader(self._source, {})
+        self._check_all_at_s, self._target_problem, self._is_started = 0.0, None, True
 
     def run_once(self, max_wait_s: float) -> None:
         """Read, write and commit as far as that is due. Raises CopierLost, and another LogctlError if the target
         refuses the transactional id or the state topics."""
-        raise NotImplementedError
+        if not self._is_started:
+            raise CopierLost("the copier has no producer epoch")
+        with self._halting():
+            self._take_results()
+            if self._commit_wait_s() <= 0 and not self._end_transaction():
+                self._await_response(max_wait_s)
+                return
+            if self._began_s is None:
+                self._between_transactions()
+            self._send()
+            self._read(min(max_wait_s, self._commit_wait_s(), self._writer.wait_s, self._check_wait_s()))
+            self._send()
 
     def update_topics(self, topics: Mapping[str, MirroredTopic]) -> None:
         """Adopt changed limits and ids, by source topic. Other partitions need `finish`, `fence` and `start`."""
-        raise NotImplementedError
+        changed = {}
+        for part in self._parts.values():
+            if (topic := topics.get(part.source[0], part.topic)) != part.topic:
+                part.topic = changed[topic.source] = topic
+        if changed:
+            self._reader.update_topics(changed.values())
+            self._check_all_at_s = 0.0
 
     def accept(self, partition: TopicPartition, stop: PartitionStop) -> None:
         """Go on from `stop.resumed` if the partition has this very stop, now or later. May be repeated."""
-        raise NotImplementedError
+        if self._accepted.get(partition) != stop:
+            self._accepted[partition] = stop
+            self._has_new_acceptance = True
 
     def finish(self) -> None:
         """Commit the open transaction. Raises as `run_once` does."""
-        raise NotImplementedError
+        with self._halting():
+            while self._is_started and self._began_s is not None:
+                self._take_results()
+                if not self._end_transaction():
+                    self._await_response(_MAX_RETRY_S)
 
     def close(self) -> None:
         """Abort the open transaction if the target answers soon. The connections stay open."""
+        if self._is_started and self._transaction.is_open:
+            deadline = Deadline(_CLOSE_S)
+            with suppress(LogctlError):
+                while self._writer.is_sending and not deadline.expired:
+                    self._await_response(deadline.left_s)
+                    self._writer.collect()
+                if self._can_abort():
+                    self._transaction.end(commit=False, deadline=deadline)
+        self._halt()
 
     def progress(self) -> CopierProgress:
-        return self._progress
+        away = self._reader.away
+        polled_ms = self._polled_ms if away is None else -1
+        partitions = {}
+        for source, part in self._parts.items():
+            is_current = part.is_reading and part.read_offset != UNKNOWN_OFFSET
+            seen_ms = max(part.source_seen_ms, polled_ms) if is_current else part.source_seen_ms
+            position = part.position if part.is_stored else None
+            partitions[source] = PartitionProgress(
+                position, part.source_end, seen_ms, part.oldest_timestamp_ms, part.stop
+            )
+        source_away = self._source_problem if away is None else away.message
+        target_away = self._target_problem or next(iter(self._write_problems.copy().values()), None)
+        return CopierProgress(partitions, self._records, self._size_bytes, source_away, target_away)
+
+    @contextmanager
+    def _halting(self) -> Iterator[None]:
+        try:
+            yield
+        except BaseException as error:
+            if isinstance(error, CopierLost) and isinstance(error.__cause__, Unreachable | DeadlineExceeded):
+                self._target_problem = error.__cause__.message
+            self._halt()
+            raise
+
+    def _halt(self) -> None:
+        """Drop all uncommitted work. Only `fence` and `start` lead on."""
+        self._is_started = False
+        self._reader.close()
+        self._writer.reset()
+        for part in self._parts.values():
+            part.is_reading = False
+            part.queue.clear()
+        self._begin()
+
+    # -- reading and sending -----------------------------------------------------------------------------------------
+
+    def _read(self, wait_s: float) -> None:
+        """With requests in flight, a response of either cluster ends the wait."""
+        has_room = self._writer.queued_bytes < _QUEUE_BYTES
+        is_waiting_for_both = self._writer.is_sending or self._writer.has_results or not has_room
+        events = self._reader.poll(0.0 if is_waiting_for_both else wait_s) if has_room else []
+        if has_room and self._reader.away is None:
+            self._polled_ms = now_ms()
+        for event in events:
+            part = self._parts[event.partition]
+            if isinstance(event, SourceStopped):
+                part.source_stop = event
+                self._stop_if_drained(part)
+            else:
+                self._take_batches(part, event)
+        if is_waiting_for_both:
+            self._await_response(0.0 if events else wait_s)
+
+    def _await_response(self, wait_s: float) -> None:
+        if not self._writer.has_results:
+            await_response((self._source.client, self._target.client), min(wait_s, self._writer.wait_s))
+
+    def _take_batches(self, part: CopiedPartition, event: SourceBatches) -> None:
+        part.clear_stop(StopOrigin.READ)
+        part.read_offset, part.read_epoch = event.next_offset, event.source_epoch
+        part.source_end, part.source_seen_ms = event.stable_offset, max(part.source_seen_ms, self._polled_ms)
+        if event.batches:
+            self._writer.add(part, event.batches)
+            if part.oldest_timestamp_ms < 0:
+                part.oldest_timestamp_ms = event.batches[0].max_timestamp_ms
+        elif not part.queue and (event.next_offset > part.position.source_offset or not part.is_stored):
+            self._change(part)
+
+    def _stop_if_drained(self, part: CopiedPartition) -> None:
+        """The source's stop takes effect when the batches before it are committed."""
+        if part.source_stop is not None and not part.queue and part not in self._changed:
+            part.set_stop(part.source_stop.at(part.position), StopOrigin.READ)
+            self._has_new_acceptance = True
+            self._release([part])
+
+    def _send(self) -> None:
+        if self._commit_wait_s() > 0:
+            self._writer.send()
+            if self._began_s is None and self._transaction.is_open:
+                self._began_s = time.monotonic()
+
+    def _change(self, part: CopiedPartition) -> None:
+        self._changed.add(part)
+        if self._began_s is None:
+            self._began_s = time.monotonic()
+
+    def _release(self, parts: list[CopiedPartition]) -> None:
+        """Stop reading, and drop the batches that were read. Acknowledged batches stay in the transaction."""
+        self._reader.remove([part.source for part in parts if part.is_reading])
+        for part in parts:
+            self._writer.drop(part)
+            part.is_reading, part.read_offset, part.source_stop = False, UNKNOWN_OFFSET, None
+
+    # -- the target's responses --------------------------------------------------------------------------------------
+
+    def _take_results(self) -> None:
+        for result in self._writer.collect():
+            part = result.lane
+            assert isinstance(part, CopiedPartition)
+            if isinstance(result, BatchAppended):
+                self._appended(part, result)
+            else:
+                self._refused(part, result)
+        if self._writer.failing:
+            self._watch_failing()
+
+    def _appended(self, part: CopiedPartition, appended: BatchAppended) -> None:
+        batch, result = appended.batch, appended.result
+        self._change(part)
+        if result.log_append_time_ms != -1 and result.log_append_time_ms != batch.max_timestamp_ms:
+            part.set_stop(target_stops.restamped(part), StopOrigin.CHECK)
+            self._must_abort = True
+        elif not part.appended(batch, result.base_offset):
+            part.is_suspect = self._must_abort = True
+        else:
+            part.clear_stop(StopOrigin.WRITE)
+            self._write_problems.pop(part, None)
+            self._log.note_log_start(part.source, result.log_start_offset)
+            self._open_records += batch.count
+            self._open_bytes += len(batch.data)
+            self._open_runs += len(batch.source_runs)
+
+    def _refused(self, part: CopiedPartition, refused: BatchRefused) -> None:
+        if not refused.is_clean:
+            part.is_suspect = self._must_abort = True
+            self._change(part)
+        if refused.code in _PRODUCER_STATE_LOST:
+            return
+        if refused.code in REFUSALS or part.problem == self._write_problems.get(part):
+            part.set_stop(target_stops.refused_batch(part, refused, part.queue[0]), StopOrigin.WRITE)
+            self._write_problems.pop(part, None)
+        else:
+            self._write_problems[part] = part.problem  # an unexpected error stops the partition when it recurs
+        if refused.is_clean:
+            self._release([part])
+
+    def _watch_failing(self) -> None:
+        """Report a partition that keeps failing, and free its memory for the other partitions."""
+        now_s, timeout_s = time.monotonic(), self._limits.request_timeout_s
+        for part in list(self._writer.failing):
+            assert isinstance(part, CopiedPartition) and part.failing_since_s is not None
+            failing_s = now_s - part.failing_since_s
+            if failing_s < timeout_s / 5 or part.retry_at_s == math.inf:
+                continue
+            self._write_problems[part] = part.problem
+            if not part.in_doubt and not part.pending:
+                self._release([part])
+                self._check_soon([part])
+            elif part.in_doubt and failing_s > 2 * timeout_s:
+                self._must_abort = True
+
+    # -- ending a transaction ----------------------------------------------------------------------------------------
+
+    def _commit_wait_s(self) -> float:
+        if self._must_abort or self._open_runs >= _MAX_RUNS:
+            return 0.0
+        if self._began_s is None:
+            return math.inf
+        intervals = min(_MAX_INTERVALS, 1 + len(self._changed) / _PARTITIONS_PER_INTERVAL)
+        return max(0.0, self._began_s + intervals * self._limits.commit_interval_s - time.monotonic())
+
+    def _end_transaction(self) -> bool:
+        """False while responses are awaited."""
+        in_doubt = [] if self._must_abort else self._writer.lanes_in_doubt
+        self._writer.send(only=in_doubt)
+        if in_doubt or self._writer.is_sending or self._writer.has_results:
+            return False
+        if not self._must_abort:
+            deadline = Deadline(self._limits.request_timeout_s)
+            self._must_abort = bool(with_foreign_gaps(self._target, self._changed, deadline))
+        was_aborted = self._must_abort or not self._changed
+        if was_aborted:
+            self._abort()
+        else:
+            self._commit()
+        self._begin()
+        self._transaction.prepare_next(was_aborted)
+        return True
+
+    def _commit(self) -> None:
+        updated_ms = now_ms()
+        updates = {part.source: (part.next_position(updated_ms), part.runs) for part in self._changed}
+        self._state.write(self._log, updates)
+        self._transaction.end(commit=True)
+        self._log.committed()
+        self._records += self._open_records
+        self._size_bytes += self._open_bytes
+        changed, self._changed = self._changed, set()
+        for part in changed:
+            if part.resumed is not None:
+                part.stop = part.stop_origin = None
+                self._check_soon([part])
+            part.committed(updates[part.source][0])
+            self._stop_if_drained(part)
+
+    def _can_abort(self) -> bool:
+        """In the older protocol, only the abort by InitProducerId keeps a late batch out of the next transaction."""
+        return self._transaction.fences_late_batches or not (self._writer.is_sending or self._writer.lanes_in_doubt)
+
+    def _abort(self) -> None:
+        if not self._can_abort():
+            problem = self._writer.lanes_in_doubt[0].problem
+            raise CopierLost(f"target cluster: the outcome of a write is unknown: {problem}")
+        self._transaction.end(commit=False)
+        in_doubt = [lane for lane in self._writer.lanes_in_doubt if isinstance(lane, CopiedPartition)]
+        parts = list(self._changed.union(in_doubt))
+        self._release(parts)
+        for part in parts:
+            part.forget_transaction()
+            if part.is_suspect:
+                part.suspect()
+        self._has_new_acceptance = True
+        self._check_soon(parts)
+
+    # -- checking ----------------------------------------------------------------------------------------------------
+
+    def _check_soon(self, parts: Iterable[CopiedPartition]) -> None:
+        if not self._unchecked:
+            self._check_unchecked_at_s = time.monotonic() + _FIRST_RETRY_S
+        self._unchecked.update(parts)
+
+    def _check_wait_s(self) -> float:
+        if self._began_s is not None:
+            return math.inf
+        at_s = min(self._check_all_at_s, self._check_unchecked_at_s if self._unchecked else math.inf)
+        return max(0.0, at_s - time.monotonic())
+
+    def _between_transactions(self) -> None:
+        if time.monotonic() >= self._check_all_at_s:
+            self._run_check(list(self._parts.values()))
+            self._read_source_ends()
+            self._check_all_at_s = time.monotonic() + self._limits.check_interval_s
+        elif self._check_wait_s() <= 0:
+            self._run_check(list(self._unchecked))
+        if self._has_new_acceptance:
+            self._has_new_acceptance = False
+            for source, accepted in self._accepted.copy().items():
+                if (part := self._parts.get(source)) is not None and part.is_accepted(accepted):
+                    self._release([part])
+                    part.resumed = accepted.resumed
+                    self._change(part)
+
+    def _run_check(self, parts: list[CopiedPartition]) -> None:
+        """Start reading the partitions that pass, and stop those that fail."""
+        new = [part for part in parts if part.starts_at_log_start and not part.is_reading]
+        starts = self._source_starts(new) if new else {}
+        for part in new:
+            part.position = part.position._replace(
+                source_topic_id=part.topic.source_id, source_offset=starts.get(part.source, UNKNOWN_OFFSET)
+            )
+        known = [part for part in parts if part.position.source_offset != UNKNOWN_OFFSET]
+        try:
+            stops, self._target_problem = self._check.run(known, Deadline(self._limits.request_timeout_s))
+        except (Unreachable, DeadlineExceeded) as error:
+            stops, self._target_problem = {}, error.message
+        for part, stop in stops.items():
+            if stop is None:
+                part.clear_stop(StopOrigin.CHECK)
+            else:
+                part.set_stop(stop, StopOrigin.CHECK)
+                self._write_problems.pop(part, None)
+                self._has_new_acceptance = True
+        self._release([part for part, stop in stops.items() if stop is not None])
+        passed = [part for part, stop in stops.items() if stop is None and not part.is_reading]
+        for part in passed:
+            part.is_reading = True
+        if passed:
+            self._reader.assign({part.source: (part.topic, part.position) for part in passed})
+        self._unchecked = {part for part in parts if part not in stops}
+        self._retry_s = min(_MAX_RETRY_S, 2 * self._retry_s) if self._unchecked else _FIRST_RETRY_S
+        self._check_unchecked_at_s = time.monotonic() + self._retry_s
+
+    def _source_starts(self, parts: list[CopiedPartition]) -> dict[TopicPartition, int]:
+        """A topic that is missing or denied starts at 0, where the source reader finds and reports the cause."""
+        deadline = Deadline(self._limits.request_timeout_s)
+        wanted = by_topic(part.source for part in parts)
+        try:
+            topics = self._source.refresh(deadline, wanted).topics
+            refused = {topic.name for topic in topics if topic.error_code and not topic.partitions}
+            found = edges(self._source, {name: wanted[name] for name in wanted.keys() - refused}, deadline)
+        except (Unreachable, DeadlineExceeded) as error:
+            self._source_problem = error.message
+            return {}
+        self._source_problem = next((error.message for error in found.failures.values()), None)
+        return known_offsets(found.first, wanted) | {part.source: 0 for part in parts if part.source[0] in refused}
+
+    def _read_source_ends(self) -> None:
+        """For the partitions that the reader does not report on: stopped ones, and all while the queue is full."""
+        is_polling = self._writer.queued_bytes < _QUEUE_BYTES
+        parts = [part for part in self._parts.values() if part.stop is not None or not is_polling]
+        if not parts or self._reader.away is not None:
+            return
+        deadline, seen_ms = Deadline(min(_SOURCE_OFFSETS_S, self._limits.request_timeout_s)), now_ms()
+        wanted = by_topic(part.source for part in parts)
+        with suppress(Unreachable, DeadlineExceeded):
+            self._source.refresh(deadline, wanted)
+            ends = known_offsets(edges(self._source, wanted, deadline, first=False).stable, wanted)
+            for part in parts:
+                if part.source in ends:
+                    part.source_end, part.source_seen_ms = ends[part.source], seen_ms

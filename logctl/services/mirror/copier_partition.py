@@ -1,0 +1,134 @@
+"""The copier's state of one partition."""
+
+from __future__ import annotations
+
+from enum import Enum
+
+from logctl.client.positions import TopicPartition
+from logctl.mirror.definition import MirroredTopic
+from logctl.mirror.progress import CopyPosition, OffsetRun, PartitionStop
+from logctl.services.mirror.batches import OutgoingBatch
+from logctl.services.mirror.source_reader import SourceStopped
+from logctl.services.mirror.target_writer import TargetLane
+
+UNKNOWN_OFFSET = -1
+
+
+class StopOrigin(Enum):
+    """The step that found a stop. The stop ends when this step succeeds."""
+
+    CHECK = "check of the target"
+    READ = "read from the source"
+    WRITE = "write to the target"
+
+
+class CopiedPartition(TargetLane):
+    """A lane with its positions. `position` is the committed position if `is_stored`, else the first position.
+
+    The target has no foreign records from `position.target_offset` up to `checked_offset`. `markers_due` offsets behind
+    that belong to the marker of the mirror's last commit. `gaps` are other offsets that the open transaction's batches
+    have passed over. With `is_suspect`, the next check reads the target whatever its end offset.
+    """
+
+    def __init__(
+        self, source: TopicPartition, topic: MirroredTopic, stored: CopyPosition | None, first: CopyPosition | None
+    ) -> None:
+        super().__init__((topic.target, source[1]), topic.target_id)
+        self.source = source
+        self.topic = topic
+        self.is_stored = stored is not None
+        self.starts_at_log_start = stored is None and first is None
+        if first is None:
+            first = CopyPosition(topic.source_id, topic.target_id, UNKNOWN_OFFSET, 0)
+        self.position = stored or first._replace(timestamp_ms=-1)
+        self.checked_offset = self.position.target_offset
+        self.markers_due = int(self.ends_with_copy)
+        self.is_suspect = False
+        self.missing_since_s: float | None = None
+
+        self.is_reading = False
+        self.read_offset = UNKNOWN_OFFSET
+        self.read_epoch = -1
+        self.source_stop: SourceStopped | None = None
+        self.source_end = UNKNOWN_OFFSET
+        self.source_seen_ms = -1
+        self.oldest_timestamp_ms = -1
+
+        self.runs: list[OffsetRun] = []
+        self.gaps: list[tuple[int, int]] = []
+        self.last_epoch = -1
+        self.last_timestamp_ms = -1
+        self.resumed: CopyPosition | None = None
+
+        self.stop: PartitionStop | None = None
+        self.stop_origin: StopOrigin | None = None
+
+    @property
+    def ends_with_copy(self) -> bool:
+        """Whether the offset before `position.target_offset` is that of a record which this mirror copied."""
+        return self.position.timestamp_ms >= 0 and self.position.target_offset > 0
+
+    @property
+    def target_name(self) -> str:
+        return f"partition {self.partition[1]} of {self.partition[0]} on the target"
+
+    def appended(self, batch: OutgoingBatch, base_offset: int) -> bool:
+        """Note a batch of the open transaction. False if its offset shows that the target has lost records."""
+        if self.runs:
+            expected = start = self.runs[-1].target_offset + self.runs[-1].length
+        else:
+            start, expected = self.checked_offset, self.checked_offset + self.markers_due
+        if base_offset < expected:
+            return False
+        if base_offset > expected:
+            self.gaps.append((start, base_offset))
+        self.runs += batch.offset_runs(base_offset)
+        self.last_epoch, self.last_timestamp_ms = batch.source_epoch, batch.max_timestamp_ms
+        return True
+
+    def next_position(self, now_ms: int) -> CopyPosition:
+        """The position that the open transaction stores. `updated_ms` always grows: it identifies the position."""
+        old = self.position
+        source_id, target_id, source, target, epoch, timestamp_ms, _, skipped, *_ = self.resumed or old
+        if self.runs:
+            last = self.runs[-1]
+            source, target = last.source_offset + last.length, last.target_offset + last.length
+            epoch, timestamp_ms = self.last_epoch, self.last_timestamp_ms
+        if not self.queue and self.read_offset > source:
+            source, epoch = self.read_offset, self.read_epoch
+        updated_ms = max(now_ms, old.updated_ms + 1)
+        return CopyPosition(source_id, target_id, source, target, epoch, timestamp_ms, updated_ms, skipped)
+
+    def committed(self, position: CopyPosition) -> None:
+        old, self.position = self.position, position
+        self.is_stored, self.starts_at_log_start = True, False
+        is_moved = (old.target_topic_id, old.target_offset) != (position.target_topic_id, position.target_offset)
+        if self.runs or is_moved:
+            self.checked_offset, self.markers_due = position.target_offset, int(bool(self.runs))
+            self.is_suspect = False
+        self.oldest_timestamp_ms = self.queue[0].max_timestamp_ms if self.queue else -1
+        self.forget_transaction()
+
+    def forget_transaction(self) -> None:
+        self.runs, self.gaps, self.resumed = [], [], None
+
+    def suspect(self) -> None:
+        """Have the next check read the target from the committed position."""
+        self.checked_offset, self.markers_due, self.is_suspect = self.position.target_offset, 0, True
+
+    def set_stop(self, stop: PartitionStop, origin: StopOrigin) -> None:
+        """`resumed.updated_ms` is taken from the position, which ties an acceptance to this stop."""
+        if stop.resumed is not None:
+            stop = stop._replace(resumed=stop.resumed._replace(updated_ms=self.position.updated_ms))
+        self.stop, self.stop_origin = stop, origin
+
+    def clear_stop(self, origin: StopOrigin) -> None:
+        if self.stop_origin is origin:
+            self.stop = self.stop_origin = None
+
+    def is_accepted(self, accepted: PartitionStop) -> bool:
+        """Whether `accepted` was made for the current stop. The loss may have grown since; the partition then stops
+        again."""
+        if self.stop is None or self.stop.resumed is None or accepted.resumed is None:
+            return False
+        return accepted.cause is self.stop.cause and accepted.resumed.updated_ms == self.position.updated_ms

@@ -1,0 +1,147 @@
+"""Reads ranges of target partitions that should have no records, except markers and aborted batches."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import Enum
+from typing import Any, Final, NamedTuple
+
+from logctl.client.aborted import batches_read
+from logctl.client.deadline import Deadline
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.routing import Cluster
+from logctl.wire import errors
+from logctl.wire.errors import WireError
+from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
+from logctl.wire.records import read_header
+
+_RESPONSE_BYTES: Final = 4 << 20
+_PARTITION_BYTES: Final = 1 << 20
+_BYTES_PER_OFFSET: Final = 256
+"""Enough for a marker, so that a range of markers does not fetch the large batches behind it."""
+_PAUSE_S: Final = 0.02
+
+
+class ScanRange(NamedTuple):
+    """The offsets from `start` to before `end`. With `follows_copy`, the offset before `start` must end a committed
+    batch, unless compaction has removed the batch."""
+
+    start: int
+    end: int
+    follows_copy: bool = False
+
+
+class ScanVerdict(Enum):
+    CLEAN = "no foreign records"
+    FOREIGN = "a foreign record"
+    OPEN = "a record of an open transaction"
+    COPY_MISSING = "the last copied record is gone"
+    DENIED = "the read is not allowed"
+    UNFINISHED = "not read to the end"
+
+
+class ScanResult(NamedTuple):
+    """`offset`: the range is clean below this offset."""
+
+    verdict: ScanVerdict
+    offset: int
+
+
+class _RangeScan:
+    def __init__(self, wanted: ScanRange) -> None:
+        self.offset, self.end, self.follows_copy = wanted
+        self.verdict = ScanVerdict.UNFINISHED
+        self.is_behind_stable = False
+        self.max_bytes = _PARTITION_BYTES if wanted.follows_copy else (self.end - self.offset) * _BYTES_PER_OFFSET
+
+    @property
+    def fetch_offset(self) -> int:
+        return self.offset - self.follows_copy
+
+    def take(self, answer: Any) -> None:
+        """Raises WireError."""
+        before = self.fetch_offset
+        for _, header, is_read in batches_read(answer, read_header):
+            if header.last_offset < self.fetch_offset:
+                continue
+            if self.follows_copy and header.base_offset < self.offset:
+                is_copy = is_read and header.is_transactional and header.last_offset == self.offset - 1
+                if header.count and not is_copy:
+                    self.verdict = ScanVerdict.COPY_MISSING
+                    return
+            elif header.base_offset < self.end and is_read and header.count:
+                is_open = self.is_behind_stable and header.is_transactional
+                self.verdict = ScanVerdict.OPEN if is_open else ScanVerdict.FOREIGN
+                self.offset = max(self.offset, header.base_offset)
+                return
+            self.offset, self.follows_copy = min(self.end, header.last_offset + 1), False
+            if self.offset == self.end:
+                self.verdict = ScanVerdict.CLEAN
+                return
+        self.max_bytes = _PARTITION_BYTES
+        self.is_behind_stable = before == self.fetch_offset and answer.last_stable_offset <= before
+
+
+def scan_ranges(
+    cluster: Cluster, ranges: Mapping[TopicPartition, ScanRange], deadline: Deadline
+) -> dict[TopicPartition, ScanResult]:
+    """Leaders are taken from the cluster's last metadata. A partition whose leader fails is UNFINISHED.
+
+    Committed records are read as far as the last stable offset, and all records from there on."""
+    scans = {partition: _RangeScan(wanted) for partition, wanted in ranges.items()}
+    active = dict(scans)
+    while active and not deadline.expired:
+        before = [(scan.fetch_offset, scan.is_behind_stable) for scan in scans.values()]
+        going_on = _fetch(cluster, active, deadline)
+        active = {place: active[place] for place in going_on if active[place].verdict is ScanVerdict.UNFINISHED}
+        if active and before == [(scan.fetch_offset, scan.is_behind_stable) for scan in scans.values()]:
+            deadline.pause(_PAUSE_S)
+    return {partition: ScanResult(scan.verdict, scan.offset) for partition, scan in scans.items()}
+
+
+def _fetch(cluster: Cluster, scans: Mapping[TopicPartition, _RangeScan], deadline: Deadline) -> list[TopicPartition]:
+    """One round of requests. Returns the partitions whose leaders answered without an error."""
+    requests = {}
+    for node, partitions in cluster.by_leader(scans).items():
+        for is_behind in (False, True):
+            chosen = [place for place in partitions if scans[place].is_behind_stable == is_behind]
+            if chosen and node >= 0:
+                requests[node, is_behind] = cluster.address(node), _request(cluster, chosen, scans, not is_behind)
+    names = {cluster.topic_ids.get(topic): topic for topic, _ in scans}
+    answered = []
+    for response in cluster.client.scatter(requests, deadline).answers.values():
+        for topic in response.responses:
+            for answer in topic.partitions:
+                partition = topic.topic or names.get(topic.topic_id, ""), answer.partition_index
+                if partition in scans and _take(scans[partition], answer):
+                    answered.append(partition)
+    return answered
+
+
+def _take(scan: _RangeScan, answer: Any) -> bool:
+    if answer.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
+        scan.verdict = ScanVerdict.DENIED
+    if answer.error_code:
+        return False
+    try:
+        scan.take(answer)
+    except WireError:
+        return False
+    return True
+
+
+def _request(
+    cluster: Cluster, partitions: list[TopicPartition], scans: Mapping[TopicPartition, _RangeScan], committed: bool
+) -> FetchRequest:
+    topics = []
+    for name, numbers in by_topic(partitions).items():
+        entries = [
+            FetchPartition(
+                partition=number,
+                fetch_offset=scans[name, number].fetch_offset,
+                partition_max_bytes=min(_PARTITION_BYTES, scans[name, number].max_bytes),
+            )
+            for number in numbers
+        ]
+        topics.append(FetchTopic(topic=name, topic_id=cluster.topic_ids.get(name, bytes(16)), partitions=entries))
+    return FetchRequest(max_bytes=_RESPONSE_BYTES, isolation_level=int(committed), topics=topics)
