@@ -55,14 +55,6 @@ _FIRST_RETRY_S: Final = 0.05
 _MAX_RETRY_S: Final = 1.0
 _CLOSE_S: Final = 2.0
 _SOURCE_OFFSETS_S: Final = 4.0
-_PRODUCER_STATE_LOST: Final = frozenset(
-    (
-        errors.OUT_OF_ORDER_SEQUENCE_NUMBER,
-        errors.DUPLICATE_SEQUENCE_NUMBER,
-        errors.UNKNOWN_PRODUCER_ID,
-        errors.UNKNOWN_TOPIC_ID,
-    )
-)
 
 
 class Copier:
@@ -129,11 +121,7 @@ class Copier:
         for source, topic in partitions.items():
             part = CopiedPartition(source, topic, self._log.position(source), (first_positions or {}).get(source))
             if (old := self._parts.get(source)) is not None:
-                part.source_end, part.source_seen_ms = old.source_end, old.source_seen_ms
-                if old.position.updated_ms == part.position.updated_ms:
-                    part.stop, part.stop_origin = old.stop, old.stop_origin
-                    if old.is_suspect:
-                        part.suspect()
+                part.inherit(old)
             parts[source] = part
         self._parts, self._write_problems, self._unchecked = parts, {}, set()
         self._reader = SourceReader(self._source, {})
@@ -303,9 +291,9 @@ class Copier:
         self._change(part)
         if result.log_append_time_ms != -1 and result.log_append_time_ms != batch.max_timestamp_ms:
             part.set_stop(target_stops.restamped(part), StopOrigin.CHECK)
-            self._must_abort = True
+            self._abort_for(part)
         elif not part.appended(batch, result.base_offset):
-            part.is_suspect = self._must_abort = True
+            self._abort_for(part)
         else:
             part.clear_stop(StopOrigin.WRITE)
             self._write_problems.pop(part, None)
@@ -315,25 +303,30 @@ class Copier:
             self._open_runs += len(batch.source_runs)
 
     def _refused(self, part: CopiedPartition, refused: BatchRefused) -> None:
-        if not refused.is_clean:
-            part.is_suspect = self._must_abort = True
-            self._change(part)
-        if refused.code in _PRODUCER_STATE_LOST:
-            return
-        if refused.code in REFUSALS or part.problem == self._write_problems.get(part):
+        """An unexpected error stops the partition only when it recurs."""
+        if refused.code in REFUSALS or (part.aborts and refused.code != errors.UNKNOWN_TOPIC_ID):
             part.set_stop(target_stops.refused_batch(part, refused, part.queue[0]), StopOrigin.WRITE)
             self._write_problems.pop(part, None)
-        else:
-            self._write_problems[part] = part.problem  # an unexpected error stops the partition when it recurs
         if refused.is_clean:
             self._release([part])
+        else:
+            self._abort_for(part)
+
+    def _abort_for(self, part: CopiedPartition) -> None:
+        """A partition that causes one abort after another waits for the next periodic check, so that others go on."""
+        if not part.causes_abort:
+            part.aborts += 1
+        if part.aborts > 1 or part.stop is not None:
+            part.held_until_s = time.monotonic() + self._limits.check_interval_s / 2
+        part.causes_abort = part.is_suspect = self._must_abort = True
+        self._change(part)
 
     def _watch_failing(self) -> None:
         """Report a partition that keeps failing, and free its memory for the other partitions."""
         now_s, timeout_s = time.monotonic(), self._limits.request_timeout_s
         for part in list(self._writer.failing):
-            assert isinstance(part, CopiedPartition) and part.failing_since_s is not None
-            failing_s = now_s - part.failing_since_s
+            assert isinstance(part, CopiedPartition)
+            failing_s = now_s - (part.failing_since_s or now_s)
             if failing_s < timeout_s / 5 or part.retry_at_s == math.inf:
                 continue
             self._write_problems[part] = part.problem
@@ -341,7 +334,7 @@ class Copier:
                 self._release([part])
                 self._check_soon([part])
             elif part.in_doubt and failing_s > 2 * timeout_s:
-                self._must_abort = True
+                self._abort_for(part)
 
     # -- ending a transaction ----------------------------------------------------------------------------------------
 
@@ -361,7 +354,8 @@ class Copier:
             return False
         if not self._must_abort:
             deadline = Deadline(self._limits.request_timeout_s)
-            self._must_abort = bool(with_foreign_gaps(self._target, self._changed, deadline))
+            for part in with_foreign_gaps(self._target, self._changed, deadline):
+                self._abort_for(part)
         was_aborted = self._must_abort or not self._changed
         if was_aborted:
             self._abort()
@@ -448,15 +442,15 @@ class Copier:
         except (Unreachable, DeadlineExceeded) as error:
             stops, self._target_problem = {}, error.message
         for part, stop in stops.items():
-            if stop is None:
-                part.clear_stop(StopOrigin.CHECK)
-            else:
+            if stop is not None:
                 part.set_stop(stop, StopOrigin.CHECK)
                 self._write_problems.pop(part, None)
                 self._has_new_acceptance = True
         self._release([part for part, stop in stops.items() if stop is not None])
-        passed = [part for part, stop in stops.items() if stop is None and not part.is_reading]
+        now_s = time.monotonic()
+        passed = [part for part in stops if not (stops[part] or part.is_reading or now_s < part.held_until_s)]
         for part in passed:
+            part.clear_stop(StopOrigin.CHECK)
             part.is_reading = True
         if passed:
             self._reader.assign({part.source: (part.topic, part.position) for part in passed})

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from enum import Enum
+from typing import Final
 
 from logctl.client.positions import TopicPartition
 from logctl.mirror.definition import MirroredTopic
@@ -11,7 +12,7 @@ from logctl.services.mirror.batches import OutgoingBatch
 from logctl.services.mirror.source_reader import SourceStopped
 from logctl.services.mirror.target_writer import TargetLane
 
-UNKNOWN_OFFSET = -1
+UNKNOWN_OFFSET: Final = -1
 
 
 class StopOrigin(Enum):
@@ -28,6 +29,8 @@ class CopiedPartition(TargetLane):
     The target has no foreign records from `position.target_offset` up to `checked_offset`. `markers_due` offsets behind
     that belong to the marker of the mirror's last commit. `gaps` are other offsets that the open transaction's batches
     have passed over. With `is_suspect`, the next check reads the target whatever its end offset.
+
+    `aborts` counts the transactions that the partition has failed since its last commit of records.
     """
 
     def __init__(
@@ -45,6 +48,9 @@ class CopiedPartition(TargetLane):
         self.markers_due = int(self.ends_with_copy)
         self.is_suspect = False
         self.missing_since_s: float | None = None
+        self.aborts = 0
+        self.causes_abort = False
+        self.held_until_s = 0.0
 
         self.is_reading = False
         self.read_offset = UNKNOWN_OFFSET
@@ -62,6 +68,15 @@ class CopiedPartition(TargetLane):
 
         self.stop: PartitionStop | None = None
         self.stop_origin: StopOrigin | None = None
+
+    def inherit(self, old: CopiedPartition) -> None:
+        """Take over the findings from before the copier lost its epoch."""
+        self.source_end, self.source_seen_ms = old.source_end, old.source_seen_ms
+        if old.position.updated_ms == self.position.updated_ms:
+            self.stop, self.stop_origin = old.stop, old.stop_origin
+            self.aborts, self.held_until_s = old.aborts, old.held_until_s
+            if old.is_suspect:
+                self.suspect()
 
     @property
     def ends_with_copy(self) -> bool:
@@ -105,12 +120,12 @@ class CopiedPartition(TargetLane):
         is_moved = (old.target_topic_id, old.target_offset) != (position.target_topic_id, position.target_offset)
         if self.runs or is_moved:
             self.checked_offset, self.markers_due = position.target_offset, int(bool(self.runs))
-            self.is_suspect = False
+            self.is_suspect, self.aborts, self.held_until_s = False, 0, 0.0
         self.oldest_timestamp_ms = self.queue[0].max_timestamp_ms if self.queue else -1
         self.forget_transaction()
 
     def forget_transaction(self) -> None:
-        self.runs, self.gaps, self.resumed = [], [], None
+        self.runs, self.gaps, self.resumed, self.causes_abort = [], [], None, False
 
     def suspect(self) -> None:
         """Have the next check read the target from the committed position."""

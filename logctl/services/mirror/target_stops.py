@@ -20,11 +20,11 @@ def _at_end(part: CopiedPartition, end: int) -> CopyPosition:
 
 
 def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionStop:
+    or_else = "" if part.position.target_offset else ", or delete these records"
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",
-        f"stop the other writer; then run {_resume(part)} to keep these records and copy behind them, or delete the "
-        f"partition's records below offset {end}",
+        f"stop the other writer; then run {_resume(part)} to keep these records and copy behind them{or_else}",
         _at_end(part, end),
     )
 
