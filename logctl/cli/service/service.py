@@ -68,7 +68,7 @@ LISTED: Final = Listing(
 
 @telling(LISTED)
 def list_command(_: None) -> View:
-    """List this user's services on this machine: schema registries and Connect workers.
+    """List this user's services on this machine, such as schema registries, Connect workers and mirrors.
 
     A service that ended without being asked to is listed as died, until `logctl service stop` removes the entry.
 

@@ -1,0 +1,95 @@
+"""What `mirror run` refuses before it connects, its file, and the protection of its topics."""
+
+from __future__ import annotations
+
+import shlex
+
+import pytest
+from support.command_runner import run_command
+
+from logctl.admin.topics.service_topics import service_content
+from logctl.cli.mirror.run_options import merged_options, requested_definition
+from logctl.mirror.names import MAX_SLOTS, state_topics
+from logctl.services.mirror.membership import SlotAssignment
+
+CLUSTERS = ("--from", "127.0.0.1:1", "--to", "127.0.0.1:2")
+
+
+def unit(*words):
+    """With --systemd-unit the options are checked, and no connection is made."""
+    return run_command("mirror", "run", "--systemd-unit", *words)
+
+
+@pytest.mark.parametrize(
+    ("options", "sentence"),
+    [
+        ("--once", "--once cannot be combined with --systemd-unit"),
+        ("-o json", "--output requires --dry-run"),
+        ("-f -", "cannot read the options from stdin"),
+        ("--rate 10", "--rate must be at least 1KiB"),
+        ("--topic a,b", "no topic can match 'a,b'"),
+        ("--mirror a/b", "not a valid mirror name"),
+        ("--source-alias target", "both named target"),
+        ("--replication-factor 0", "between 1 and 32767"),
+        ("--session-timeout 10ms", "--session-timeout must be between 1s and 30m"),
+        ("--source-registry http://127.0.0.1:3", "--source-registry requires --schemas"),
+    ],
+)
+def test_a_wrong_option_is_refused(options, sentence):
+    done = unit(*CLUSTERS, *shlex.split(options))
+    assert (done.code, sentence in done.err) == (2, True), done.err
+
+
+@pytest.mark.parametrize(
+    ("text", "sentence"),
+    [
+        ("", "must have fields"),
+        ("from: a", "the target cluster is not named"),
+        ("topic: a", "unknown field 'topic'"),
+        ("topics: [1]", "topics must be a list of patterns"),
+        ("topics: []", "topics is empty"),
+        ("prefix: old", "prefix must be true or false"),
+        ("from: a\nfrom: b", "given twice"),
+    ],
+)
+def test_a_wrong_file_is_refused(tmp_path, text, sentence):
+    (tmp_path / "m.yaml").write_text(text)
+    done = unit("-f", str(tmp_path / "m.yaml"))
+    assert (done.code, sentence in done.err) == (2, True), done.err
+
+
+def test_the_command_line_overrides_a_file_from_windows(tmp_path):
+    text = "from: old\r\nto: new\r\ntopics: [a, b]\r\nexclude: 'a-*'\r\nprefix: true\r\n"
+    (tmp_path / "m.yaml").write_bytes(text.encode("utf-16"))
+    options = merged_options({"topics": ["c"], "exclude": None, "prefix": None}, str(tmp_path / "m.yaml"))
+    definition = requested_definition(options, "old", "new")
+    assert (definition.name, definition.topics, definition.excluded_topics) == ("old", ("c",), ("a-*",))
+    assert definition.target_topic("c") == "old.c"
+
+
+def test_the_unit_repeats_both_clusters_and_adds_no_connection_flag():
+    [line] = [line for line in unit(*CLUSTERS, "--prefix").out.splitlines() if line.startswith("ExecStart=")]
+    assert line.endswith("mirror run --from 127.0.0.1:1 --to 127.0.0.1:2 --prefix")
+
+
+def test_a_read_only_context_is_a_source_but_no_target_and_masks_are_refused():
+    for name, options in (("ro", ["--guard", "read-only"]), ("rw", []), ("masked", ["-X", "logctl.mask=key"])):
+        added = run_command("context", "add", name, "-b", "127.0.0.1:1", "--no-verify", *options)
+        assert added.code == 0, added.err
+    assert unit("--from", "ro", "--to", "rw").code == 0
+    assert "context ro is read-only" in unit("--from", "rw", "--to", "ro").err
+    assert "masking rules are in force for the source" in unit("--from", "masked", "--to", "rw").err
+
+
+def test_the_state_topics_count_as_topics_of_a_service():
+    assert {service_content(topic, {}).text for topic in state_topics("old")} == {"the state of a mirror"}
+    assert service_content("mirror.old.control", {}) is None
+
+
+@pytest.mark.parametrize("instances", [1, 2, 7, MAX_SLOTS + 1])
+def test_each_partition_has_one_owner_and_the_shares_are_even(instances):
+    members = tuple(map(str, range(instances)))
+    assignments = [SlotAssignment("", "", 1, n if n < MAX_SLOTS else None, members) for n in range(instances)]
+    shares = [[number for number in range(100) if one.owns(("orders", number))] for one in assignments]
+    assert sorted(number for share in shares for number in share) == list(range(100))
+    assert max(map(len, shares)) - min(map(len, shares[:MAX_SLOTS])) <= 1
