@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 
 import pytest
 from support.command_runner import run_command
@@ -86,6 +86,9 @@ def test_a_single_pass_copies_to_the_ends_moves_groups_and_continues_later(pair)
     pair.source.fill("pass", 30, 0)
     pair.source.admin.delete_before("pass", 0, 10)
     commit(pair.source, "readers", {("pass", 0): 25})
+    planned = run_command(*pair.run_words(*only("pass"), "--dry-run"))
+    assert (planned.code, "groups: readers" in planned.out) == (0, True), planned.err
+    assert not [topic for topic in pair.target.topics() if "pass" in topic]
     first = pair.run_once(*only("pass"))
     assert "copied 20 records" in first.out
     assert "4 of 4 partitions in 2 topics" in first.out
@@ -138,7 +141,7 @@ def test_a_running_instance_adopts_other_topics_but_no_prefix_and_ends_at_a_fail
             assert (mirror.wait(), "has failed over" in mirror.log) == (0, True)
             assert running_instances(cluster, "defined", Deadline(PATIENCE_S)) == []
     assert copied(pair, "defined") == 0
-    assert "has failed over" in pair.run_once(*only("defined"), code=4).err
+    assert "has failed over" in pair.run_once(*only("defined"), code=5).err
 
 
 def test_a_killed_instance_goes_on_without_waiting_for_its_session(pair, tmp_path):
@@ -156,8 +159,8 @@ def test_a_killed_instance_goes_on_without_waiting_for_its_session(pair, tmp_pat
 
 def test_instances_share_partitions_and_copy_once_through_a_pause_and_a_kill(pair, tmp_path):
     pair.source.create("shared", 4)
-    with ExitStack() as stack:
-        one, two = (stack.enter_context(instance(pair, tmp_path / n, "shared", "--session-timeout", "2s")) for n in "12")
+    one, two = (instance(pair, tmp_path / name, "shared", "--session-timeout", "2s") for name in ("one", "two"))
+    with one, two:
         with steady_writes(pair, "shared"):
             wait_until(lambda: shares(pair, "shared") == [2, 2], "two shares", PATIENCE_S)
             wait_for_more(pair, "shared")

@@ -74,7 +74,7 @@ def test_the_unit_repeats_both_clusters_and_adds_no_connection_flag():
 
 def test_a_read_only_context_is_a_source_but_no_target_and_masks_are_refused():
     for name, options in (("ro", ["--guard", "read-only"]), ("rw", []), ("masked", ["-X", "logctl.mask=key"])):
-        added = run_command("context", "add", name, "-b", "127.0.0.1:1", "--no-verify", *options)
+        added = run_command("context", "add", name, "-b", "127.0.0.1:1", *options)
         assert added.code == 0, added.err
     assert unit("--from", "ro", "--to", "rw").code == 0
     assert "context ro is read-only" in unit("--from", "rw", "--to", "ro").err

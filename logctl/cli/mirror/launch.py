@@ -45,7 +45,8 @@ def prepare_mirror(
     target = _resolve(launch, options, "to", "target", writes=dry_run_form is None)
     requested = requested_definition(options, source.target.context, target.target.context)
     if dry_run_form is not None:
-        raise typer.Exit(_show_dry_run(source, target, requested, dry_run_form, launch.timeout_s))
+        _show_dry_run(source, target, requested, dry_run_form, launch.timeout_s)
+        raise typer.Exit
     if once:
         for call in (source, target):
             with call.approach.client() as client:
@@ -85,8 +86,27 @@ def _mirror_source(call: ServiceCall) -> MirrorSource:
 
 def _show_dry_run(
     source: ServiceCall, target: ServiceCall, requested: MirrorDefinition, form: output.Format, timeout_s: float
-) -> int:
-    raise UsageError("--dry-run is not available yet")
+) -> None:
+    from logctl.admin.mirrors.dry_run import dry_run, dry_run_lines
+    from logctl.mirror.control import read_control
+    from logctl.services.mirror import start
+
+    with (
+        session_with(source.approach, source.target, timeout_s) as reading,
+        session_with(target.approach, target.target, timeout_s) as writing,
+    ):
+        clusters, deadline = (reading.cluster, writing.cluster), writing.deadline
+        control = read_control(writing.cluster, requested.name, deadline)
+        start.refuse_other_cluster(str(writing.context), writing.expected_cluster_id, writing.cluster.cluster_id)
+        start.refuse_failed_over(control)
+        definition = start.resolve_definition(requested, *clusters, control, reading.expected_cluster_id, deadline)
+        view = dry_run(*clusters, definition, deadline)
+    output.show(view, form)
+    if form in (output.Format.TABLE, output.Format.WIDE):
+        output.write("".join(f"{neutral(line)}\n" for line in dry_run_lines(view)))
+    if control.definition is not None and (changes := start.definition_changes(control.definition, definition)):
+        output.note(neutral(f"all instances of mirror {definition.name} would use {changes}"))
+    output.finish(view.errors)
 
 
 class _RegistrySchemas:

@@ -67,6 +67,14 @@ def refuse_failed_over(control: MirrorControl) -> None:
         )
 
 
+def refuse_other_cluster(context: str, expected_id: str | None, cluster_id: str | None) -> None:
+    if expected_id not in (None, cluster_id):
+        raise Declined(
+            f"context {context} expects cluster {expected_id}, but is connected to cluster {cluster_id}",
+            "check the context's bootstrap address",
+        )
+
+
 def resolve_definition(
     requested: MirrorDefinition,
     source: Cluster,
@@ -79,11 +87,7 @@ def resolve_definition(
     source_id = source.refresh(deadline).cluster_id
     if not source_id:
         raise OperationFailed(f"the source {requested.source} reports no cluster id")
-    if expected_source_id not in (None, source_id):
-        raise Declined(
-            f"context {requested.source} expects cluster {expected_source_id}, but is connected to cluster {source_id}",
-            "check the context's bootstrap address",
-        )
+    refuse_other_cluster(requested.source, expected_source_id, source_id)
     if source_id == target.refresh(deadline).cluster_id:
         raise UsageError(f"--from and --to are the same cluster, {source_id}", "name two different clusters")
     definition = requested._replace(source_cluster_id=source_id)
