@@ -22,7 +22,7 @@ from logctl.admin.mirrors.partition_progress import (
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.errors import Cancelled, OperationFailed
+from logctl.errors import Cancelled, LogctlError, OperationFailed
 from logctl.mirror.control import ControlReader, MirrorControl, running_instances
 from logctl.mirror.offset_map import OffsetTranslator
 from logctl.mirror.progress import PartitionStop, StopCause
@@ -36,15 +36,14 @@ class FailoverRefused(OperationFailed):
 
 
 class CatchUpState(NamedTuple):
-    """`pending`: why the failover has to wait, with a `hint`; empty if it need not. `lag`: in offsets. `deleted`:
-    topics that only the target still has."""
+    """`pending`: why the failover has to wait, with a `hint`; empty if it need not. `lag`: in offsets."""
 
     pending: str
     hint: str
     lag: int
     current_partitions: int
     partitions: int
-    deleted: frozenset[str]
+    warnings: list[str]
 
 
 class CatchUp:
@@ -101,6 +100,10 @@ class CatchUp:
         pending, hint = self._check_copies(positions, logs.bounds, deadline), "see `logctl mirror status`"
         if not pending and (behind := first_with_records(self._source, spans, deadline)):
             pending = f"{partition_label(behind)} has records that are not copied"
+        deleted = sorted(logs.deleted)
+        warnings = [f"topic {one} was deleted on the source; its copy may be incomplete" for one in deleted]
+        if not (pending or is_fenced) and mirror.definition.copies_schemas:
+            pending = self._check_schemas({topic for topic, _ in logs.bounds}, warnings, deadline)
         if pending and not is_running:
             reason = pending if is_fenced else f"{pending}, and no instance of the mirror runs"
             raise self.refusal(reason, f"start `logctl mirror run`; {_WITHOUT_SOURCE}")
@@ -108,7 +111,7 @@ class CatchUp:
             pending = f"a transaction is open in {partition_label(unstable)} on the source"
             hint = "end the transaction; `logctl txn producers --open` on the source shows its producer"
         lag = sum(end - start for start, end in spans.values())
-        return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), logs.deleted)
+        return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), warnings)
 
     def refusal(self, reason: str, hint: str) -> FailoverRefused:
         return FailoverRefused(f"cannot fail over mirror {self._mirror.name}: {reason}", hint)
@@ -142,6 +145,19 @@ class CatchUp:
             raise self.refusal(
                 f"{partition_label(grown)} still receives records on the source", "stop the source's producers first"
             )
+
+    def _check_schemas(self, topics: set[str], warnings: list[str], deadline: Deadline) -> str:
+        """Records are copied sooner than their schemas. Schemas that the mirror cannot copy only add to `warnings`."""
+        from logctl.admin.mirrors.schemas import SchemaCopier
+
+        try:
+            patience = deadline.at_most(deadline.left_s / 2)
+            plan = SchemaCopier(self._source, self._target).plan(self._mirror.definition, topics, patience)
+        except LogctlError as error:
+            warnings.append(f"cannot check whether every schema is copied: {error.message}")
+            return ""
+        warnings += [problem.problem for problem in plan.problems]
+        return f"subject {plan.missing[0].subject} has a schema that is not copied" if plan.missing else ""
 
     def _check_copies(self, positions: Positions, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> str:
         """Why the target's topics are not complete yet. Raises FailoverRefused if copied records are lost."""

@@ -74,8 +74,7 @@ class FailOverMirror(NamedTuple):
         warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
         if source is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups)
-            deleted = sorted(CatchUp(source, target, mirror).check(deadline).deleted)
-            warnings += [f"topic {topic} was deleted on the source; its copy may be incomplete" for topic in deleted]
+            warnings += CatchUp(source, target, mirror).check(deadline).warnings
         resource = failover_resource(name)
         sentence = f"record that the failover of mirror {name} is complete"
         plans = [

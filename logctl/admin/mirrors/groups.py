@@ -45,8 +45,8 @@ def mirror_groups(
 def _listed(name: str, found: GroupTranslation) -> ListedMirrorGroup:
     translation = found.translation
     return {
+        "name": found.group,
         "mirror": name,
-        "group": found.group,
         "topic": found.partition[0],
         "target_topic": found.target_partition[0],
         "partition": found.partition[1],

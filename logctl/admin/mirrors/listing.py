@@ -30,6 +30,7 @@ class ListedMirror(TypedDict):
 
 
 class ListedMirrorTopic(TypedDict):
+    name: Annotated[str, "the topic, or TOPIC-PARTITION"]
     mirror: str
     topic: Annotated[str, "the name on the source"]
     target_topic: str
@@ -52,8 +53,8 @@ class ListedMirrorTopic(TypedDict):
 
 
 class ListedMirrorGroup(TypedDict):
+    name: Annotated[str, "the group"]
     mirror: str
-    group: str
     topic: Annotated[str, "the name on the source"]
     target_topic: str
     partition: int
@@ -68,6 +69,7 @@ class ListedMirrorGroup(TypedDict):
 
 
 class TranslatedOffset(TypedDict):
+    name: Annotated[str, "TOPIC-PARTITION"]
     mirror: str
     topic: Annotated[str, "the name on the source"]
     partition: int
@@ -137,7 +139,7 @@ MIRROR_GROUPS: Final = Listing(
     "groups",
     ListedMirrorGroup,
     (
-        plain("GROUP", "group"),
+        plain("GROUP", "name"),
         plain("TOPIC", "topic"),
         plain("PARTITION", "partition", number=True),
         plain("SOURCE-OFFSET", "source_offset", number=True),

@@ -11,9 +11,10 @@ from logctl.admin.changes.snapshot import Wants
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.mirrors.finding import FoundMirror, find_mirror
+from logctl.admin.mirrors.partition_progress import partition_label, running_statuses
 from logctl.admin.mirrors.states import PlannedMirrorChange, is_accepted, stop_resource, stop_state
 from logctl.admin.topics.partitions import parse_places
-from logctl.client.deadline import Backoff, Deadline, now_ms
+from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
@@ -68,12 +69,12 @@ class ResumeMirror(NamedTuple):
             repairs = [(one, stop) for one, stop in found.items() if stop.resumed is None]
             if repairs and (numbers is not None or len(repairs) == len(found)):
                 partition, stop = repairs[0]
-                raise OperationFailed(f"{_label(partition)} cannot be resumed: {stop.problem}", stop.advice)
+                raise OperationFailed(f"{partition_label(partition)} cannot be resumed: {stop.problem}", stop.advice)
             for partition, stop in found.items():
                 if stop.resumed is None:
-                    notes.append(f"{_label(partition)} stays stopped: {stop.problem}")
+                    notes.append(f"{partition_label(partition)} stays stopped: {stop.problem}")
                 elif is_accepted(control, partition, stop):
-                    notes.append(f"the stop of {_label(partition)} has been accepted, and ends when an instance runs")
+                    notes.append(f"the stop of {partition_label(partition)} has been accepted already")
                 else:
                     stops[partition] = stop
             if not found:
@@ -95,10 +96,6 @@ def _named_partitions(
     return partitions if numbers is None else [(topic, number) for number in numbers]
 
 
-def _label(partition: TopicPartition) -> str:
-    return f"{partition[0]}-{partition[1]}"
-
-
 def _stop_of(control: MirrorControl, partition: TopicPartition) -> PartitionStop | None:
     return control.partitions[partition].stop if partition in control.partitions else None
 
@@ -109,7 +106,7 @@ def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPos
     if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
         effects.append(f"the records of {counted(skipped, 'source offset')} are never copied")
     effects += [_EFFECTS[stop.cause]] if stop.cause in _EFFECTS else []
-    return [f"{_label(partition)}: {stop.problem}", f"  {'; '.join(effects)}"]
+    return [f"{partition_label(partition)}: {stop.problem}", f"  {'; '.join(effects)}"]
 
 
 def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
@@ -121,7 +118,7 @@ def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
     reader, backoff, patience = ControlReader(cluster, name), Backoff(), deadline.at_most(deadline.left_s * 0.8)
     while True:
         control = reader.read(deadline)
-        is_running = any(status.is_running(now_ms()) for status in control.instances.values())
+        is_running = bool(running_statuses(control))
         present = {partition: _stop_of(control, partition) for partition in stops}
         waiting = [one for one, stop in present.items() if stop and stop_state(stop) == stop_state(stops[one])]
         if not (waiting and is_running) or patience.expired:
@@ -129,7 +126,7 @@ def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
         backoff.pause(patience)
     outcomes = ExplainedOutcomes(stop_resource(name, partition) for partition in stops)
     for partition, stop in present.items():
-        resource, label = stop_resource(name, partition), _label(partition)
+        resource, label = stop_resource(name, partition), partition_label(partition)
         if stop is None:
             outcomes.sentences[resource] = f"mirror {name} is copying {label} again"
         elif partition not in waiting:

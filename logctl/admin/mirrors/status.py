@@ -17,6 +17,7 @@ from logctl.admin.mirrors.partition_progress import (
     LogBounds,
     SourceLogs,
     known_partitions,
+    partition_label,
     read_source_logs,
     running_statuses,
     source_fault,
@@ -85,6 +86,7 @@ class _MirrorFigures:
         if self.state == "failed-over":
             stop = None
         row: ListedMirrorTopic = {
+            "name": partition_label(partition),
             "mirror": self.mirror.name,
             "topic": partition[0],
             "target_topic": self.mirror.definition.target_topic(partition[0]),
@@ -152,6 +154,7 @@ def _summed(rows: Sequence[ListedMirrorTopic]) -> ListedMirrorTopic:
     """One row for several partitions, with the first stop among them."""
     return {
         **next((row for row in rows if row["stopped"]), rows[0]),
+        "name": rows[0]["topic"],
         "partition": None,
         "partitions": len(rows),
         "stopped": sum(row["stopped"] for row in rows),

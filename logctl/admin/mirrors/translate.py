@@ -54,6 +54,7 @@ def _translated(
     elif translation.accuracy is Accuracy.BEFORE_MAP:
         problem = "the offset precedes the offset map; no copied record is missed from the target offset on"
     return {
+        "name": f"{topic}-{number}",
         "mirror": mirror.name,
         "topic": topic,
         "partition": number,
