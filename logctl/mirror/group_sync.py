@@ -61,7 +61,7 @@ class GroupsPlan(NamedTuple):
 
 
 class GroupActiveOnTarget(OperationFailed):
-    """A coordinator has refused a commit because the group has members."""
+    """A group has joined or committed on the target since the plan was made."""
 
 
 def plan_groups(
@@ -195,6 +195,8 @@ class GroupSync:
                 if now != one.target:
                     is_mirrors = now is not None and place in stored and now.offset in stored[place].written
                     one = one._replace(target=now, is_mirrors=is_mirrors)
+                    if one.verdict is GroupVerdict.FOREIGN_OFFSET:
+                        failures[f"group {one.group}"] = _in_use(one.group, "an offset that the mirror did not write")
                 if one.translation is not None and one.needs_commit(renew):
                     offset = OffsetAndMetadata(one.translation.offset, one.metadata)
                     commits.setdefault(one.group, {})[one.target_partition] = offset
@@ -206,8 +208,12 @@ class GroupSync:
             self._writer.write(entries, deadline)
         if commits and may_commit():
             for group in commit_offsets(self._target, commits, failures, deadline):
-                failures[f"group {group}"] = GroupActiveOnTarget(
-                    f"group {group} has members on the target, so its offsets were not moved",
-                    "stop the group's consumers on the target if they must continue from the source's offsets",
-                )
+                failures[f"group {group}"] = _in_use(group, "members")
         return failures
+
+
+def _in_use(group: str, evidence: str) -> GroupActiveOnTarget:
+    return GroupActiveOnTarget(
+        f"group {group} has {evidence} on the target, so it was not moved",
+        "if the group must continue from the source's offsets, stop its consumers on the target and delete it there",
+    )

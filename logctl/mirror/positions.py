@@ -169,8 +169,7 @@ def _continued(
     old, tree, _ = before
     if position.source_topic_id != old.source_topic_id or position.target_topic_id != old.target_topic_id:
         return tree.emptied(target), whole
-    if target < old.target_offset:
-        return tree.emptied(0), whole if target == 0 else []
-    if source < old.source_offset:
-        return tree._replace(generation=tree.generation + 1), [OffsetRun(source, target, 0)]
+    if source < old.source_offset or target < old.target_offset:
+        truncated = tree._replace(generation=tree.generation + 1, floor=min(tree.floor, target))
+        return truncated, [OffsetRun(source, target, 0)]
     return tree, []

@@ -7,8 +7,8 @@ part of a chunk. A chunk is a record of the offsets topic, and a link has its of
 higher chunks hold `FANOUT` links. A commit therefore writes a bounded number of bytes, and a lookup reads one chunk a
 level. The chunks of each level are numbered, which gives the keys for tombstones without reading anything.
 
-Target offsets only grow. Source offsets go back when the source was truncated: a run of length 0 marks the offset at
-which the new records begin, and hides all earlier runs from that offset on.
+Offsets go back when a log was truncated. A run of length 0 then marks the offsets at which copying has continued, and
+hides the records of earlier runs from either of these offsets on.
 """
 
 from __future__ import annotations
@@ -25,6 +25,9 @@ CHUNK_RUNS: Final = 2048
 _TOMBSTONES: Final = 64
 """For a level of a partition in one commit, beyond the number of new chunks."""
 _NO_LIMIT: Final = 1 << 63
+SOURCE: Final = 0
+TARGET: Final = 1
+"""Indexes of the two offsets in runs and links."""
 
 
 class ChunkLink(NamedTuple):
@@ -63,15 +66,15 @@ class RunTail(NamedTuple):
     target_end: int = 0
 
     def extended(self, runs: Iterable[OffsetRun]) -> RunTail:
-        """Each run is stored as its distances from the previous run, and its length."""
+        """Each run is stored as its distances from the previous run, in zigzag form, and its length."""
         encoded, count, source_end, target_end = self
         numbers: list[int] = []
         for source, target, length in runs:
             if length and numbers and numbers[-1] and source == source_end and target == target_end:
                 numbers[-1] += length
             else:
-                gap = source - source_end
-                numbers += (gap * 2 if gap >= 0 else -gap * 2 - 1, target - target_end, length)
+                source_gap, target_gap = source - source_end, target - target_end
+                numbers += (source_gap << 1 ^ source_gap >> 64, target_gap << 1 ^ target_gap >> 64, length)
             source_end, target_end = source + length, target + length
         return RunTail(encoded + encode_varints(numbers), count + len(numbers) // 3, source_end, target_end)
 
@@ -136,10 +139,11 @@ def _leaves(tail: RunTail, first_number: int) -> list[NewChunk]:
     runs = decode_runs(tail.encoded)
     parts = [runs[start : start + CHUNK_RUNS] for start in range(0, len(runs), CHUNK_RUNS)]
     values = [tail.encoded] if len(parts) == 1 else [RunTail().extended(part).encoded for part in parts]
-    return [
-        NewChunk(0, first_number + index, values[index], min(part).source_offset, part[0].target_offset)
-        for index, part in enumerate(parts)
-    ]
+    return [NewChunk(0, first_number + index, values[index], *_lowest(part)) for index, part in enumerate(parts)]
+
+
+def _lowest(entries: Sequence[tuple[int, int, int]]) -> tuple[int, int]:
+    return min(entry[SOURCE] for entry in entries), min(entry[TARGET] for entry in entries)
 
 
 def _seal_links(levels: list[TreeLevel], number: int) -> NewChunk:
@@ -150,47 +154,44 @@ def _seal_links(levels: list[TreeLevel], number: int) -> NewChunk:
     levels[number] = levels[number]._replace(links=levels[number].links[FANOUT:])
     levels[number + 1] = parent._replace(written=parent.written + 1)
     value = encode_varints([field for link in links for field in link])
-    return NewChunk(number + 1, parent.written, value, min(links).source_offset, links[0].target_offset)
+    return NewChunk(number + 1, parent.written, value, *_lowest(links))
 
 
 # -- lookups -----------------------------------------------------------------------------------------------------------
 
 ChunkSource = Callable[[int, int], Sequence[tuple[int, int, int]]]
 """From a level and a chunk's offset to its runs (level 0) or links."""
-SOURCE: Final = 0
-TARGET: Final = 1
-"""Indexes of the two offsets in runs and links."""
 
 
 def walk(tree: RunTree, read: ChunkSource, side: int, offset: int) -> Iterator[OffsetRun]:
     """The runs from the last run that begins at or before `offset` on `side`; all runs if there is none.
 
-    A run is shortened to the records that the source still has. A run without such records has length 0, and the source
-    offset at which the source was truncated."""
-    entries = [*((level + 1, link) for level, link in tree.links()), *((0, run) for run in read_tail(tree))]
-    return _walk(entries, read, side, offset, _NO_LIMIT)
+    A run is shortened to the records that no truncation has removed, possibly to length 0."""
+    tail = decode_runs(tree.tail.encoded)
+    entries = [*((level + 1, link) for level, link in tree.links()), *((0, run) for run in tail)]
+    return _walk(entries, read, side, offset, (_NO_LIMIT, _NO_LIMIT))
 
 
 def _walk(
-    entries: Sequence[tuple[int, tuple[int, int, int]]], read: ChunkSource, side: int, offset: int, limit: int
+    entries: Sequence[tuple[int, tuple[int, int, int]]],
+    read: ChunkSource,
+    side: int,
+    offset: int,
+    limit: tuple[int, int],
 ) -> Iterator[OffsetRun]:
-    """`entries`: runs at height 0, and links above. `limit`: the lowest source offset of all later runs."""
-    limits: list[int] = []
+    """`entries`: runs at height 0, and links above. `limit`: the lowest offsets of all later runs."""
+    limits: list[tuple[int, int]] = []
     for _, entry in reversed(entries):
         limits.append(limit)
         if entry[side] <= offset:
             break
-        limit = min(limit, entry[SOURCE])
+        limit = min(limit[SOURCE], entry[SOURCE]), min(limit[TARGET], entry[TARGET])
     for height, (source, target, last) in entries[len(entries) - len(limits) :]:
         limit = limits.pop()
         if height:
             yield from _walk([(height - 1, below) for below in read(height - 1, last)], read, side, offset, limit)
         else:
-            yield OffsetRun(min(source, limit), target, max(0, min(last, limit - source)))
-
-
-def read_tail(tree: RunTree) -> list[OffsetRun]:
-    return decode_runs(tree.tail.encoded)
+            yield OffsetRun(source, target, max(0, min(last, limit[SOURCE] - source, limit[TARGET] - target)))
 
 
 # -- encoding ----------------------------------------------------------------------------------------------------------
@@ -233,7 +234,7 @@ def decode_runs(encoded: bytes) -> list[OffsetRun]:
     source = target = 0
     for source_gap, target_gap, length in _triples(decode_varints(encoded)):
         source += (source_gap >> 1) ^ -(source_gap & 1)
-        target += target_gap
+        target += (target_gap >> 1) ^ -(target_gap & 1)
         runs.append(OffsetRun(source, target, length))
         source += length
         target += length

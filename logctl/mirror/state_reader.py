@@ -9,7 +9,7 @@ from logctl.client.aborted import batches_read
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import ranges
 from logctl.client.routing import Cluster, leaderless, refusal
-from logctl.errors import LogctlError, OperationFailed, Unreachable
+from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import ZERO_UUID
@@ -43,14 +43,17 @@ class NewestValues:
 
     def catch_up(self, deadline: Deadline, patience_s: float | None) -> None:
         """Read to the high watermark. Open transactions are awaited for `patience_s` and then left out; with None they
-        are awaited until the deadline, which raises. Progress renews no deadline.
+        are awaited until the deadline, which raises.
 
         Reading ends only at the last stable offset of the latest response: compaction may replace a record by a later
         record at any time, so stopping at an earlier offset could miss a key."""
         end: int | None = None
         patience: Deadline | None = None
         while True:
-            answer = _fetch(self._cluster, self.topic, self._position, True, _WAIT_MS if patience else 0, deadline)
+            try:
+                answer = _fetch(self._cluster, self.topic, self._position, True, _WAIT_MS if patience else 0, deadline)
+            except DeadlineExceeded as error:
+                raise self._unfinished(deadline, patience is not None) from error
             topic_id = self._cluster.topic_ids.get(self.topic)
             if answer.error_code or self._topic_id not in (None, topic_id):
                 first = ranges(self._cluster, [(self.topic, 0)], False, deadline)[self.topic, 0].first
@@ -64,10 +67,11 @@ class NewestValues:
                 if self._position >= end or (patience_s is not None and patience.expired):
                     return
             if deadline.expired:
-                raise OperationFailed(
-                    f"topic {self.topic} was not read to its end {deadline.limit}",
-                    "an open transaction may be the cause; see `logctl transaction list`",
-                )
+                raise self._unfinished(deadline, patience is not None)
+
+    def _unfinished(self, deadline: Deadline, is_held_back: bool) -> DeadlineExceeded:
+        hint = "a transaction is open in the topic; see `logctl transaction list`" if is_held_back else ""
+        return DeadlineExceeded(f"topic {self.topic} was not read to its end {deadline.limit}", hint)
 
     def _absorb(self, answer: Any) -> None:
         if not answer.records:
@@ -135,7 +139,7 @@ def _fetch(
                 failure = refusal(f"topic {topic}", code)
                 if not errors.describe(code).retriable:
                     raise failure
-        except Unreachable as error:
+        except (Unreachable, DeadlineExceeded) as error:
             failure = error
         backoff.pause(deadline)
         if deadline.expired:
