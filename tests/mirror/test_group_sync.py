@@ -168,8 +168,10 @@ def test_a_group_follows_forward_and_back_with_its_metadata_but_without_its_epoc
     mirror.follow()
     checkpoints = [one[2:4] for one in pair.target.records("a.checkpoints.internal")[0] if b"follow" in one.key]
     metadata = mirror.follower.plan.translations[0].metadata  # this client appends a zero byte
-    assert len(checkpoints) == 3 and checkpoints[-1] == checkpoint_record("follow", "follow", 0, 35, 20, metadata)[:2]
-    assert pair.target.records("heartbeats") and pair.target.records("a.heartbeats")
+    assert len(checkpoints) == 3
+    assert checkpoints[-1] == checkpoint_record("follow", "follow", 0, 35, 20, metadata)[:2]
+    assert pair.target.records("heartbeats")
+    assert pair.target.records("a.heartbeats")
     assert "heartbeats" not in pair.source.topics()
 
 
@@ -202,7 +204,8 @@ def test_without_the_source_the_last_offsets_are_translated_further(mirror_of):
     mirror.follow()
     mirror.store(40, 31, (30, 21, 10))
     [stored] = mirror.plan(has_source=False).translations
-    assert (stored.source_offset, stored.source_state) == (35, None) and stored.read_ms >= before_ms
+    assert (stored.source_offset, stored.source_state) == (35, None)
+    assert stored.read_ms >= before_ms
     with Client(parse_addresses(f"127.0.0.1:{free_port()}"), "test") as client:
         [problem] = GroupFollower(Cluster(client), mirror.target, mirror.definition).run_once(patience())
     assert "the groups of the source cannot be read" in problem.problem
@@ -214,7 +217,8 @@ def test_nothing_is_moved_after_a_failover_or_by_an_instance_that_does_not_lead(
     commit(mirror.source, "ended", "ended", 3)
     leads = iter([True, True])
     follower = GroupFollower(mirror.source, mirror.target, mirror.definition, lambda: next(leads, False))
-    assert follower.run_once(patience()) == [] and committed(mirror.target, "ended", "ended") is None
+    assert follower.run_once(patience()) == []
+    assert committed(mirror.target, "ended", "ended") is None
     mirror.fail_over()
     commit(mirror.source, "ended", "ended", 5)
     mirror.follow()
@@ -303,7 +307,8 @@ def test_with_prefixes_offsets_on_the_copy_return_to_the_original_without_an_ech
     back = Direction(stack, pair.back, "both", ("b", "a"), has_prefix=True)
     commit(forward.source, "both", "both", 35)
     forward.follow()
-    assert committed(forward.target, "both", "a.both") == 20 and back.outcomes() == []
+    assert committed(forward.target, "both", "a.both") == 20
+    assert back.outcomes() == []
     commit(forward.source, "both", "both", 22)
     forward.follow()
     commit(forward.target, "both", "a.both", 17)

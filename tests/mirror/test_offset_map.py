@@ -124,7 +124,8 @@ def test_lookups_agree_with_a_dictionary(small_chunks, seed):
     runs = runs_from(stored.load(), stored.read, start)
     listed = {source + n: target + n for source, target, length in runs for n in range(length)}
     kept = {source: target for source, target in stored.copied.items() if source >= start}
-    assert listed.items() <= kept.items() and list(listed) == sorted(listed)
+    assert listed.items() <= kept.items()
+    assert list(listed) == sorted(listed)
     assert all(target < log_start for source, target in kept.items() if source not in listed)
 
 
@@ -169,7 +170,8 @@ def test_a_long_history_keeps_the_position_small_and_lookups_short():
         stored.copy([(1, 1, 1)] * 64)
         largest = max(largest, len(stored.value))
     assert stored.find(21) == Translation(21, EXACT)
-    assert stored.reads == 4 and largest < 400
+    assert stored.reads == 4
+    assert largest < 400
 
 
 def test_chunks_below_the_log_start_are_removed(small_chunks):
