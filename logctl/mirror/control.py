@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from functools import cached_property
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.coordinators import Coordinators, GroupResult
@@ -30,7 +30,7 @@ from logctl.client.topic_table import RecordsLost, check_table, create_table
 from logctl.client.transaction_requests import NO_IDENTITY, TransactionRequests
 from logctl.errors import Cancelled, OperationFailed
 from logctl.mirror import names
-from logctl.mirror.control_json import ControlEntry, decode, encode, reading, stop_from_json, stop_to_json
+from logctl.mirror.control_json import ControlEntry, decode, encode, from_fields, reading, stop_from_json, stop_to_json
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.instance_status import InstanceStatus, PartitionStatus, parse_instances
 from logctl.mirror.progress import PartitionStop
@@ -72,9 +72,8 @@ class MirrorControl:
             return None
         with reading(self.name, "definition"):
             stored = decode(self.records["definition"])
-            known: dict[str, Any] = {field: stored[field] for field in MirrorDefinition._fields if field in stored}
-            lists = {field: tuple(value) for field, value in known.items() if isinstance(value, list)}
-            return MirrorDefinition(**known | lists)
+            lists = {field: tuple(value) for field, value in stored.items() if isinstance(value, list)}
+            return from_fields(MirrorDefinition, stored | lists)
 
     @cached_property
     def phase(self) -> MirrorPhase:

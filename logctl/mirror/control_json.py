@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any, Final, NamedTuple, TypeVar
 
 from logctl.errors import OperationFailed
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
@@ -13,6 +13,7 @@ from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 VERSION: Final = 1
 _TOPIC_IDS: Final = ("source_topic_id", "target_topic_id")
 
+_Tuple = TypeVar("_Tuple", bound=NamedTuple)
 ControlEntry = tuple[str, bytes | None]
 """A key and its value; None deletes the key."""
 
@@ -46,6 +47,13 @@ def reading(mirror: str, kind: str) -> Iterator[None]:
         ) from None
 
 
+def from_fields(kind: type[_Tuple], fields: Mapping[str, Any]) -> _Tuple:
+    """A named tuple from the fields that this version knows."""
+    make: Any = kind
+    made: _Tuple = make(**{name: value for name, value in fields.items() if name in kind._fields})
+    return made
+
+
 def stop_to_json(stop: PartitionStop) -> dict[str, Any]:
     resumed = None
     if stop.resumed is not None:
@@ -56,6 +64,5 @@ def stop_to_json(stop: PartitionStop) -> dict[str, Any]:
 def stop_from_json(fields: Mapping[str, Any]) -> PartitionStop:
     resumed = None
     if (stored := fields["resumed"]) is not None:
-        known: dict[str, Any] = {field: stored[field] for field in CopyPosition._fields if field in stored}
-        resumed = CopyPosition(**known | {field: bytes.fromhex(stored[field]) for field in _TOPIC_IDS})
+        resumed = from_fields(CopyPosition, stored | {field: bytes.fromhex(stored[field]) for field in _TOPIC_IDS})
     return PartitionStop(StopCause(fields["cause"]), fields["problem"], fields["advice"], resumed)

@@ -12,7 +12,7 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from logctl.client.positions import TopicPartition
-from logctl.mirror.control_json import decode, encode, stop_from_json, stop_to_json
+from logctl.mirror.control_json import decode, encode, from_fields, stop_from_json, stop_to_json
 from logctl.mirror.progress import PartitionStop
 
 _CHUNK_PARTITIONS: Final = 200
@@ -105,6 +105,5 @@ def _parse_instance(head: dict[str, Any], records: Mapping[str, bytes]) -> Insta
         for topic, index, end, seen_ms, oldest_ms, stop, *_ in decode(value)["partitions"] if value else ():
             seen_ms = None if end is None else seen_ms or head["seen_ms"]
             partitions[topic, index] = PartitionStatus(end, seen_ms, oldest_ms, stop and stop_from_json(stop))
-    known: dict[str, Any] = {field: head[field] for field in InstanceStatus._fields if field in head}
     problems = tuple(MirrorProblem(*problem[:3]) for problem in head["problems"])
-    return InstanceStatus(**known | {"problems": problems, "partitions": partitions})
+    return from_fields(InstanceStatus, head | {"problems": problems, "partitions": partitions})

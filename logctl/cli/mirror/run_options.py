@@ -58,7 +58,7 @@ def _read_file(path: str) -> dict[str, Any]:
             document[name] = value = [value]
         if name == "rate" and type(value) is int:
             document[name] = value = str(value)
-        if type(value) is not kind or (kind is list and not all(isinstance(item, str) for item in value)):
+        if type(value) is not kind or (isinstance(value, list) and not all(isinstance(item, str) for item in value)):
             quote = "put names that YAML reads as numbers in quotes" if kind in (str, list) else ""
             raise UsageError(f"{path}: {name} must be {_KINDS[kind]}", quote)
     if document.get("topics") == []:

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.mirror.control import ControlReader, MirrorControl
-from logctl.mirror.control_json import ControlEntry, decode, encode, reading, stop_from_json, stop_to_json
+from logctl.mirror.control_json import ControlEntry, decode, encode, from_fields, reading, stop_from_json, stop_to_json
 from logctl.mirror.definition import MirroredTopic
 from logctl.mirror.progress import PartitionStop
 from logctl.mirror.selection import is_selected
@@ -65,8 +65,7 @@ def _encode(published: PublishedTopic) -> bytes:
 def _decode(value: bytes) -> PublishedTopic:
     fields, topic = decode(value), None
     if (stored := fields["topic"]) is not None:
-        known: dict[str, Any] = {field: stored[field] for field in MirroredTopic._fields if field in stored}
-        topic = MirroredTopic(**known | {field: bytes.fromhex(stored[field]) for field in _IDS})
+        topic = from_fields(MirroredTopic, stored | {field: bytes.fromhex(stored[field]) for field in _IDS})
     return PublishedTopic(fields["partitions"], topic, fields["stop"] and stop_from_json(fields["stop"]))
 
 
