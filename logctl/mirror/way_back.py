@@ -42,7 +42,8 @@ def opposite_mirrors(
             continue
         definition = control.definition
         if definition is not None and definition.source_cluster_id == target_cluster_id:
-            copies = frozenset(map(definition.target_topic, stored_topics(control)))
+            topics = [name for name in stored_topics(control) if definition.has_prefix or is_selected(definition, name)]
+            copies = frozenset(map(definition.target_topic, topics))
             found.append(OppositeMirror(definition, control.phase.failed_over_ms, copies, control))
     return found, problems
 
