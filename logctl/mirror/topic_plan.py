@@ -310,15 +310,15 @@ class _TopicPlanner:
                 del concerned[target].changes[name]
                 concerned[target].left_out[name] = f"refused by the target: {error.kafka_message}"
         for topic in failed:
-            error, values = failures[topic.target], {**topic.target_settings.values, **topic.settings.changes}
-            harm = harm_to_copies(topic.source_settings.values, values)
-            if isinstance(error, AccessDenied):
-                stop = topic_stops.refused(error, "AlterConfigs", topic.target)
-                problem = f"{stop.problem}; {stop.advice}"
-                stop = stop._replace(problem=f"{harm}; {stop.problem}")
-            else:
-                stop, problem = topic_stops.harmful_setting(topic.target, harm or "", error.message), error.message
-            if harm:
-                self._plan.stop(topic.source, stop)
-            else:
-                self._plan.problems.append(problem)
+            self._report_refusal(topic, failures[topic.target])
+
+    def _report_refusal(self, topic: PlannedTopic, error: LogctlError) -> None:
+        """A harmless value that the target does not accept is only left out, as an unknown setting is."""
+        harm = harm_to_copies(topic.source_settings.values, {**topic.target_settings.values, **topic.settings.changes})
+        stop = topic_stops.refused(error, "AlterConfigs", topic.target)
+        if harm and isinstance(error, AccessDenied):
+            self._plan.stop(topic.source, stop._replace(problem=f"{harm}; {stop.problem}"))
+        elif harm:
+            self._plan.stop(topic.source, topic_stops.harmful_setting(topic.target, harm, error.message))
+        elif error.kafka_name not in _REFUSED_VALUE:
+            self._plan.problems.append(f"{stop.problem}; {stop.advice}")

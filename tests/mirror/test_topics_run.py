@@ -51,7 +51,6 @@ def test_a_dry_run_writes_nothing_and_counts_what_is_left(pair: ClusterPair) -> 
     before = pair.source.topics(), pair.target.topics()
     text = dry_run(pair, *only("dry")).out
     assert (pair.source.topics(), pair.target.topics()) == before
-    print(text)
     assert "set: retention.ms=-1 (dry)" in text
     assert "set at failover: message.timestamp.type=LogAppendTime (dry)" in text
     assert "groups: readers" in text
@@ -68,8 +67,8 @@ def test_a_dry_run_fails_for_a_target_with_other_records_and_a_missing_topic(pai
     for side in pair:
         side.create("taken")
         side.fill("taken", 1)
-    said = dry_run(pair, *only("taken"), "--topic", "misspelt", code=1).err
-    assert "topic taken on the target has other records" in said
+    said = dry_run(pair, *only("taken"), "--topic", "misspelt", code=4).err
+    assert "topic taken on the target has other records; those partitions would stop" in said
     assert "topic misspelt does not exist on the source" in said
 
 
@@ -84,7 +83,6 @@ def test_acls_schemas_and_held_back_settings_arrive_by_the_failover(pair: Cluste
         registries = ("--source-registry", source.url, "--target-registry", target.url)
         options = (*only("all"), "--acls", "--schemas", *registries)
         text = dry_run(pair, *options).out
-        print(text)
         assert "add ACL at failover: allow User:ann write on topic all" in text
         assert "schemas: 1 subject; to add: all-value:1" in text
         assert (operations(pair.target, "all"), target.get("/subjects")) == (set(), [])
@@ -118,7 +116,7 @@ def test_the_way_back_stops_at_records_that_never_reached_the_other_side(pair: C
     pair.source.fill("lost", 5)
     pair.run_once(*only("lost"))
     pair.source.fill("lost", 2, first=5)
-    pair.target.logctl("mirror", "failover", "lost", "--source-lost", "--yes", "--force")
+    pair.target.logctl("mirror", "failover", "lost", "--source-lost", "--yes")
     pair.target.fill("lost", 3, first=100)
     pair.back.run_once(*only("lost"), code=1)
     assert pair.source.control("lost").partitions["lost", 0].stop.cause.value == "foreign_records"
@@ -132,6 +130,6 @@ def test_a_deleted_copy_is_created_again_only_after_one_resume(pair: ClusterPair
     pair.target.logctl("topic", "delete", "again", "--yes", "--force")
     assert "was deleted on the target" in pair.run_once(*only("again"), code=1).err
     assert "again" not in pair.target.topics()
-    pair.target.logctl("mirror", "resume", "again", "--mirror", "again", "--yes", "--force")
+    pair.target.logctl("mirror", "resume", "again", "--mirror", "again", "--yes")
     pair.run_once(*only("again"))
     pair.assert_equal("again")

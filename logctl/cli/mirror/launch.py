@@ -22,7 +22,7 @@ from logctl.cli.service.run_command import PreparedService, ServiceCall, Service
 from logctl.cli.shell import output
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, OperationFailed, UsageError
+from logctl.errors import Declined, OperationFailed, PartialFailure, UsageError
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.services.mirror.settings import MirrorSettings, MirrorSource, MirrorTiming
@@ -106,7 +106,9 @@ def _show_dry_run(
         output.write("".join(f"{neutral(line)}\n" for line in dry_run_lines(view)))
     if control.definition is not None and (changes := start.definition_changes(control.definition, definition)):
         output.note(neutral(f"all instances of mirror {definition.name} would use {changes}"))
-    output.finish(view.errors)
+    if view.errors:
+        failures = ["; ".join(filter(None, (error.message, error.hint))) for error in view.errors.values()]
+        raise PartialFailure(f"mirror {definition.name} would not copy everything", failures)
 
 
 class _RegistrySchemas:
