@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.client.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
@@ -48,13 +48,18 @@ def has_members(state: str | None) -> bool:
 
 
 def group_states(
-    cluster: Cluster, is_wanted: Callable[[str], bool], failures: Failures, deadline: Deadline
+    cluster: Cluster,
+    is_wanted: Callable[[str], bool],
+    failures: Failures,
+    deadline: Deadline,
+    known: Coordinators | None = None,
 ) -> dict[str, str]:
     """The state of each wanted group, except share groups, which have no committed offsets. Raises if no broker
-    answers."""
+    answers. `known` gets the coordinators of the groups: old clusters take a request to find each."""
     from logctl.wire.messages.describe_groups import DescribeGroupsRequest
     from logctl.wire.messages.list_groups import ListGroupsRequest
 
+    coordinators = known or Coordinators(cluster)
     leaders = leaders_of(cluster.refresh(deadline, [OFFSETS_TOPIC]), OFFSETS_TOPIC)
     requests = dict.fromkeys(cluster.brokers, ListGroupsRequest())
     gathered = cluster.scatter(requests, deadline.at_most(deadline.left_s / 2)).some()
@@ -66,11 +71,12 @@ def group_states(
         for found in response.groups:
             if found.protocol_type != "share" and is_wanted(found.group_id):
                 states[found.group_id] = found.group_state
+                coordinators.of[found.group_id] = cluster.brokers[node]
     failures.update((f"broker {node}", error) for node, error in failed.items())
     faults = group_coordinator_faults(cluster, leaders, failed, deadline)
     failures.update(listing_failures("groups", OFFSETS_TOPIC, faults))
     described = _ask(  # ListGroups has states from version 4 on
-        cluster,
+        coordinators,
         [group for group, state in states.items() if not state],
         lambda groups: DescribeGroupsRequest(groups=groups),
         lambda _, response: [GroupResult(at.group_id, at.error_code, None, at.group_state) for at in response.groups],
@@ -80,16 +86,18 @@ def group_states(
     return states | described.found
 
 
-def fetch_offsets(cluster: Cluster, groups: Sequence[str], failures: Failures, deadline: Deadline) -> OffsetsByGroup:
+def fetch_offsets(
+    cluster: Cluster, groups: Sequence[str], failures: Failures, deadline: Deadline, known: Coordinators | None = None
+) -> OffsetsByGroup:
     """Groups that could not be read are missing, and named in `failures`."""
     if not groups:
         return {}
     together = newest(cluster, "OffsetFetch", deadline) >= _FIRST_FETCH_OF_MANY
-    final = (errors.GROUP_ID_NOT_FOUND,)
-    answers = _ask(cluster, groups, _fetch_request, _fetch_results, failures, deadline, final, together)
+    coordinators, final = known or Coordinators(cluster), (errors.GROUP_ID_NOT_FOUND,)
+    answers = _ask(coordinators, groups, _fetch_request, _fetch_results, failures, deadline, final, together)
     ids = {topic.topic_id for topics in answers.found.values() for topic in topics if not topic.name}
-    known = cluster.refresh(deadline, (), sorted(ids)).topics if ids else []
-    names = {topic.topic_id: topic.name for topic in known if not topic.error_code}
+    named = cluster.refresh(deadline, (), sorted(ids)).topics if ids else []
+    names = {topic.topic_id: topic.name for topic in named if not topic.error_code}
     offsets: OffsetsByGroup = {group: {} for group in answers.refused}
     for group, topics in answers.found.items():
         offsets[group] = {
@@ -102,14 +110,19 @@ def fetch_offsets(cluster: Cluster, groups: Sequence[str], failures: Failures, d
     return offsets
 
 
-def commit_offsets(cluster: Cluster, offsets: OffsetsByGroup, failures: Failures, deadline: Deadline) -> set[str]:
+def commit_offsets(
+    cluster: Cluster, offsets: OffsetsByGroup, failures: Failures, deadline: Deadline, known: Coordinators | None = None
+) -> set[str]:
     """Returns the groups whose coordinator refused because they have members. No leader epoch is committed: the
     source's epochs mean nothing on the target."""
 
-    def request(groups: list[str]) -> Message:
-        wanted: Mapping[TopicPartition, OffsetAndMetadata] = offsets[groups[0]]
-        made: Message = commit_request(cluster, groups[0], {place: found.offset for place, found in wanted.items()})
-        for topic in made.topics:  # type: ignore[attr-defined]
+    if offsets:  # requests name topics by id, and the ids may not have been read over this connection
+        cluster.refresh(deadline, sorted({topic for wanted in offsets.values() for topic, _ in wanted}))
+
+    def request(groups: list[str]) -> Any:
+        wanted = offsets[groups[0]]
+        made = commit_request(cluster, groups[0], {place: found.offset for place, found in wanted.items()})
+        for topic in made.topics:
             for entry in topic.partitions:
                 entry.committed_metadata = wanted[topic.name, entry.partition_index].metadata
         return made
@@ -117,11 +130,12 @@ def commit_offsets(cluster: Cluster, offsets: OffsetsByGroup, failures: Failures
     def results(request: Any, response: Any) -> list[GroupResult]:
         return [GroupResult(request.group_id, worst_code(response), None, None)]
 
-    return set(_ask(cluster, list(offsets), request, results, failures, deadline, _HAS_MEMBERS, False).refused)
+    coordinators = known or Coordinators(cluster)
+    return set(_ask(coordinators, list(offsets), request, results, failures, deadline, _HAS_MEMBERS, False).refused)
 
 
 def _ask(
-    cluster: Cluster,
+    coordinators: Coordinators,
     groups: Sequence[str],
     request: Callable[[list[str]], Message],
     read: Callable[[Message, Any], Iterable[GroupResult]],
@@ -133,7 +147,7 @@ def _ask(
     answers = CoordinatorAnswers({}, {}, {})
     for start in range(0, len(groups), _GROUPS_AT_ONCE):
         some = groups[start : start + _GROUPS_AT_ONCE]
-        part = Coordinators(cluster).ask(some, request, read, deadline, final=final, together=together)
+        part = coordinators.ask(some, request, read, deadline, final=final, together=together)
         answers.found.update(part.found)
         answers.refused.update(part.refused)
         failures.update((f"group {group}", error) for group, error in part.failures.items())

@@ -11,8 +11,10 @@ was looked at.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple
 
+from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed
@@ -94,6 +96,7 @@ class GroupSync:
         self._reader = ControlReader(target, definition.name)
         self._writer = ControlWriter(target, definition.name)
         self._translator = GroupTranslator(target, definition)
+        self._coordinators = Coordinators(target)
         self._control = self._reader.control
         self._records: dict[GroupPartition, GroupRecord] = {}
 
@@ -116,8 +119,11 @@ class GroupSync:
         if source is not None and not failures:
             gone = set(self._read_records(deadline)) - {(one.group, one.partition) for one in found}
         groups = {one.group for one in found} | {group for group, _ in gone}
-        states = group_states(self._target, groups.__contains__, failures, deadline) if groups else {}
-        present = fetch_offsets(self._target, sorted(groups), failures, deadline)
+        self._coordinators.of.clear()
+        states: dict[str, str] = {}
+        if groups:
+            states = group_states(self._target, groups.__contains__, failures, deadline, self._coordinators)
+        present = fetch_offsets(self._target, sorted(groups), failures, deadline, self._coordinators)
         records = self._read_records(deadline)
         found = [
             one._replace(target=present[one.group].get(one.target_partition), target_state=states.get(one.group))
@@ -141,9 +147,9 @@ class GroupSync:
         return GroupsPlan(translations, failures, None if source is None or failures else read_ms, left)
 
     def _source_offsets(self, source: Cluster, failures: Failures, deadline: Deadline) -> list[GroupTranslation]:
-        read_ms = now_ms()
-        states = group_states(source, lambda group: is_followed(self.definition, group), failures, deadline)
-        offsets = fetch_offsets(source, sorted(states), failures, deadline)
+        read_ms, coordinators = now_ms(), Coordinators(source)
+        states = group_states(source, partial(is_followed, self.definition), failures, deadline, coordinators)
+        offsets = fetch_offsets(source, sorted(states), failures, deadline, coordinators)
         topics = {topic for committed in offsets.values() for topic, _ in committed}
         copies = {topic: copy for topic in topics if (copy := target_topic(self.definition, topic))}
         return [
@@ -180,7 +186,7 @@ class GroupSync:
         asked before each write. A group that has joined on the target since the plan is among the failures."""
         failures: Failures = {}
         groups = sorted({one.group for one in plan.translations if one.needs_commit(renew)})
-        present = fetch_offsets(self._target, groups, failures, deadline)
+        present = fetch_offsets(self._target, groups, failures, deadline, self._coordinators)
         stored = self._read_records(deadline)
         wanted: dict[GroupPartition, GroupRecord | None] = {
             place: stored[place]._replace(source_offset=None) if is_on_target else None
@@ -207,7 +213,7 @@ class GroupSync:
         if entries and may_commit():
             self._writer.write(entries, deadline)
         if commits and may_commit():
-            for group in commit_offsets(self._target, commits, failures, deadline):
+            for group in commit_offsets(self._target, commits, failures, deadline, self._coordinators):
                 failures[f"group {group}"] = _in_use(group, "members")
         return failures
 

@@ -110,6 +110,8 @@ class RunTree(NamedTuple):
     def appended(self, runs: Sequence[OffsetRun]) -> tuple[RunTree, list[NewChunk]]:
         """The tree is incomplete until `linked` has added the offsets of the new chunks."""
         tail = self.tail.extended(runs)
+        if tail.runs < TAIL_RUNS and all(len(at.links) < FANOUT and at.deleted == at.expired for at in self.levels):
+            return RunTree(self.generation, self.floor, self.levels, tail), []
         levels = list(self.levels)
         chunks: list[NewChunk] = []
         if tail.runs >= TAIL_RUNS:
@@ -124,7 +126,7 @@ class RunTree(NamedTuple):
             if level.deleted < level.expired:
                 levels[number] = level._replace(deleted=min(level.expired, level.deleted + most))
                 chunks += (NewChunk(number, old, None) for old in range(level.deleted, levels[number].deleted))
-        return RunTree(self.generation, self.floor, tuple(levels) if chunks else self.levels, tail), chunks
+        return RunTree(self.generation, self.floor, tuple(levels), tail), chunks
 
     def linked(self, chunks: Iterable[tuple[NewChunk, int]]) -> RunTree:
         levels = list(self.levels)

@@ -104,7 +104,6 @@ class Direction:
 
 def commit(cluster, group, topic, offset, metadata=""):
     failures = {}
-    cluster.refresh(patience(), [topic])
     offsets = {group: {(topic, 0): OffsetAndMetadata(offset, metadata)}}
     assert (commit_offsets(cluster, offsets, failures, patience()), failures) == (set(), {})
 
