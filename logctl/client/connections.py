@@ -95,6 +95,11 @@ class Client:
         """Of all connections, without what TLS adds."""
         return self._traffic.bytes_received
 
+    @property
+    def silent_s(self) -> float:
+        """The longest time for which a broker has sent nothing while a response is pending."""
+        return max((link.silent_s for link in self._links.values()), default=0.0)
+
     def submit(self, address: Address, request: Message, max_version: int | None = None) -> Call:
         """Send a request to the broker at `address`, and connect first if necessary."""
         call = Call(request, max_version)

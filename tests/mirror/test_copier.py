@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import random
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from functools import cache
 
 import pytest
 from support.copiers import QUICK_LIMITS, answer_with, driven_copier, lose, new_name, writes_to
@@ -23,18 +25,32 @@ from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.integration
+OPEN_AUTHORIZER = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+}
+on_both = pytest.mark.parametrize("pair", ["logctl", pytest.param("apache", marks=pytest.mark.java)], indirect=True)
 
 
 @pytest.fixture(scope="module")
-def source(tmp_path_factory):
-    with started("logctl", tmp_path_factory.mktemp("source"), NODE_SETTINGS) as node:
-        yield MirrorSide(node.address, node)
+def side(tmp_path_factory):
+    """Starts each node when a test first needs it."""
+    with ExitStack() as stack:
+
+        @cache
+        def get(role, engine):
+            settings = {**NODE_SETTINGS, **OPEN_AUTHORIZER}
+            node = stack.enter_context(started(engine, tmp_path_factory.mktemp(role), settings))
+            return MirrorSide(node.address, node)
+
+        yield get
 
 
-@pytest.fixture(scope="module", params=["logctl", pytest.param("apache", marks=pytest.mark.java)])
-def pair(request, source, tmp_path_factory):
-    with started(request.param, tmp_path_factory.mktemp("target"), NODE_SETTINGS) as node:
-        yield ClusterPair(source, MirrorSide(node.address, node))
+@pytest.fixture
+def pair(request, side):
+    """With `--engine apache` the target of every test is Apache Kafka."""
+    engine = getattr(request, "param", "apache" if request.config.getoption("--engine") == "apache" else "logctl")
+    return ClusterPair(side("source", "logctl"), side("target", engine))
 
 
 @pytest.fixture(params=[1, 2], ids=["protocol1", "protocol2"])
@@ -63,14 +79,15 @@ def fill_in_batches(side, topic, partition, count):
 
 
 @contextmanager
-def open_transaction(side, topic):
-    """Another producer's transaction with one record in partition 0."""
+def open_transaction(side, topic, partition=0, records=1):
+    """Another producer's transaction."""
     with side.cluster() as cluster:
         producer = TransactionalProducer(cluster, f"other-{topic}", ProduceOptions(timeout_s=PATIENCE_S), now_ms)
         producer.init(Deadline(PATIENCE_S))
         writer = producer.topic(topic, Deadline(PATIENCE_S))
         producer.begin()
-        writer.add(NewRecord(b"other", b"other"), 1, 0)
+        for number in range(records):
+            writer.add(NewRecord(b"other", b"other"), number, partition)
         producer.flush()
         yield producer
 
@@ -97,6 +114,7 @@ def test_a_second_copier_goes_on_behind_the_first_and_an_idle_copier_writes_noth
         second.assert_exact()
 
 
+@on_both
 def test_each_record_is_copied_once_when_requests_and_responses_are_lost(pair, protocol):
     name = new_topic(pair, 2)
     for partition in (0, 1):
@@ -196,6 +214,7 @@ def test_foreign_records_at_the_start_stop_their_partition_until_they_are_accept
         assert run.stop() == again, "an acceptance is for one stop"
 
 
+@on_both
 def test_a_foreign_record_between_two_batches_aborts_the_transaction(pair, protocol):
     name = new_topic(pair, 2)
     for partition in (0, 1):
@@ -249,13 +268,28 @@ def test_a_record_above_the_targets_limit_stops_its_partition_until_the_limit_is
         run.assert_exact()
 
 
-def test_a_refused_record_is_named_by_its_source_offset(pair):
+def test_a_refused_record_is_found_within_its_batch_and_skipped_only_when_accepted(pair, protocol):
     name = new_topic(pair, 1, {"cleanup.policy": "compact"})
-    pair.source.produce(name, [NewRecord(b"a", b""), NewRecord(b"b", b""), NewRecord(None, b"no key")])
+    pair.source.produce(name, [NewRecord(key, b"value") for key in (b"a", b"b", b"c", None, b"e")])
     with driven_copier(pair, name) as run:
         stop = run.await_stop()
         assert stop.cause is StopCause.RECORD_REFUSED
-        assert "the record at source offset 2" in stop.problem
+        assert "the record at source offset 3" in stop.problem
+        run.run_checks(2)
+        assert run.stop() == stop
+        wait_until(lambda: keys(pair.target, name) == [b"a", b"b", b"c"], "the records before", PATIENCE_S)
+        run.copier.accept((name, 0), stop)
+        run.catch_up()
+        assert run.copier.progress().partitions[name, 0].position.skipped == 1
+        wait_until(lambda: keys(pair.target, name) == [b"a", b"b", b"c", b"e"], "the record behind", PATIENCE_S)
+
+
+def test_a_batch_is_split_when_the_targets_limit_is_lower_than_the_mirror_assumes(pair):
+    name = new_topic(pair, 1, {"max.message.bytes": "2000"})
+    pair.source.fill(name, 300)
+    with driven_copier(pair, name) as run:
+        run.catch_up()
+        run.assert_exact()
 
 
 def test_records_with_the_targets_append_time_are_never_committed(pair, protocol):
@@ -287,6 +321,11 @@ def test_a_target_topic_that_was_created_again_is_copied_again_only_when_accepte
         run.catch_up()
         run.assert_exact()
 
+        pair.target.logctl("topic", "delete", name, "--yes", "--force")
+        pair.target.create(name)
+        pair.source.fill(name, 1, first=5)
+        assert run.await_stop().resumed != stop.resumed, "an acceptance is for one deletion"
+
 
 def test_an_error_that_recurs_stops_its_topic_with_the_brokers_reason(pair, protocol):
     name = new_topic(pair)
@@ -297,3 +336,61 @@ def test_an_error_that_recurs_stops_its_topic_with_the_brokers_reason(pair, prot
         run.client.intercept = lambda address, call: False
         run.catch_up()
         run.assert_exact()
+
+
+def test_a_topic_that_must_not_be_written_stops_until_the_right_is_granted(pair, protocol):
+    name = new_topic(pair)
+    pair.source.fill(name, 3)
+    grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--topic", name, "--yes", "--operation"
+    pair.target.logctl(*grant, "read")
+    with driven_copier(pair, name) as run:
+        stop = run.await_stop()
+        assert (stop.cause, stop.problem) == (StopCause.NOT_AUTHORIZED, f"the target denies WRITE on topic {name}")
+        pair.target.logctl(*grant, "write")
+        run.catch_up()
+        assert run.stop() is None
+        run.assert_exact()
+
+
+def test_the_rate_limit_holds_back_batches_and_the_progress_shows_them(pair):
+    name = new_topic(pair)
+    fill_in_batches(pair.source, name, 0, 3)
+    with driven_copier(pair, name, QUICK_LIMITS._replace(rate_bytes_per_s=1)) as run:
+        run.max_batch_bytes = 4000
+        run.run_until(lambda: run.copier.progress().records)
+        run.run_checks(2)
+        progress = run.copier.progress().partitions[name, 0]
+        assert (progress.position.source_offset, progress.source_end) == (1, 3)
+        assert progress.oldest_timestamp_ms == pair.source.records(name)[0][1].timestamp
+
+
+@pytest.mark.parametrize("pair", ["logctl"], indirect=True)
+def test_a_target_that_comes_back_without_its_last_records_stops_those_partitions(pair):
+    """Partition 0 is idle. Partition 1 has grown again behind the lost record, by an aborted transaction."""
+    name = new_topic(pair, 3)
+    node, segments = pair.target.node, {}
+    with driven_copier(pair, name) as run:
+        for first in (0, 1):
+            for number in range(3):
+                pair.source.fill(name, 1, number, first)
+            run.catch_up()
+            pair.wait_until_equal(name)
+            for number in () if first else (0, 1):
+                [segment] = node.folder.rglob(f"{name}-{number}/*.log")
+                segments[segment] = segment.stat().st_size
+        node.kill()
+        run.run_until(lambda: run.copier.progress().target_away)
+        for segment, size_bytes in segments.items():
+            os.truncate(segment, size_bytes)
+        node.start()
+        with open_transaction(pair.target, name, 1, records=2) as other:
+            other.abort()
+        pair.source.fill(name, 1, 2, 2)
+        stops = [run.await_stop(number) for number in (0, 1)]
+        assert [stop.cause for stop in stops] == [StopCause.TARGET_TRUNCATED] * 2
+        run.catch_up(2)
+        assert run.copier.progress().target_away is None
+        run.copier.accept((name, 0), stops[0])
+        pair.source.fill(name, 1, 0, 2)
+        run.catch_up(0)
+        wait_until(lambda: keys(pair.target, name) == [b"k0", b"k2"], "the next record", PATIENCE_S)

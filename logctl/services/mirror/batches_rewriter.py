@@ -16,6 +16,7 @@ Such batches are unpacked and collected, across partitions, and encoded together
 
 from __future__ import annotations
 
+import sys
 from bisect import bisect_right
 from itertools import groupby
 from typing import Final, NamedTuple
@@ -37,6 +38,7 @@ from logctl.wire.records import (
     TRANSACTIONAL,
     BatchHeader,
     InvalidRecord,
+    read_header,
 )
 
 _ROUND_BYTES: Final = 1 << 20
@@ -177,6 +179,18 @@ class BatchRewriter:
         cuts, owners = _cuts(unpacked, rows)
         for records, (rewrite, codec) in zip(encode(rows, cuts) if cuts else (), owners, strict=True):
             _append(rewrite, records, codec)
+
+
+def halves(batch: OutgoingBatch) -> list[OutgoingBatch]:
+    """Two batches in place of a finished batch of several records. Raises WireError for damaged records."""
+    header = read_header(batch.data)
+    payload = compression.decompress(header.compression, memoryview(batch.data)[HEADER_BYTES:])
+    offsets = np.concatenate([np.arange(first, first + length) for first, length in batch.source_runs])
+    rows = read_rows([header._replace(leader_epoch=batch.source_epoch)], [payload], [0])._replace(offsets=offsets)
+    rewrite = PartitionRewrite(0, sys.maxsize)
+    for records in encode(rows, [0, batch.count // 2]):
+        _append(rewrite, records, header.compression)
+    return rewrite.batches
 
 
 def _rows(unpacked: list[_Unpacked]) -> SourceRows:

@@ -9,7 +9,7 @@ the acknowledged batches are written, and the transaction commits. Unsent batche
 
 A fault has one of three consequences:
 
-- The target refuses a batch without appending it, or the source stops: the partition stops behind its acknowledged
+- The target refuses a record without appending it, or the source stops: the partition stops behind its acknowledged
   batches, and the transaction goes on.
 - The transaction has batches that must not commit (foreign records between them, lost records before them, replaced
   timestamps): it is aborted. Its partitions are checked, and those that pass are read again from their positions.
@@ -24,6 +24,7 @@ import math
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Final
 
 from logctl.client.connections import await_response
@@ -34,16 +35,19 @@ from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, LogctlError, Unreachable
 from logctl.mirror.definition import MirroredTopic
 from logctl.mirror.positions import PositionLog
-from logctl.mirror.progress import CopyPosition, PartitionStop
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror import target_stops
+from logctl.services.mirror.batches import OutgoingBatch
+from logctl.services.mirror.batches_rewriter import halves
 from logctl.services.mirror.copier_partition import UNKNOWN_OFFSET, CopiedPartition, StopOrigin
 from logctl.services.mirror.copier_types import CopierLimits, CopierLost, CopierProgress, PartitionProgress
 from logctl.services.mirror.source_reader import SourceBatches, SourceReader, SourceStopped
-from logctl.services.mirror.target_check import TargetCheck, known_offsets, with_foreign_gaps
+from logctl.services.mirror.target_check import check_targets, known_offsets, with_foreign_gaps
 from logctl.services.mirror.target_state import StateWriter
 from logctl.services.mirror.target_transaction import TargetTransaction, lost_when_away
-from logctl.services.mirror.target_writer import REFUSALS, BatchAppended, BatchRefused, TargetWriter
+from logctl.services.mirror.target_writer import RECORD_REFUSALS, REFUSALS, BatchAppended, BatchRefused, TargetWriter
 from logctl.wire import errors
+from logctl.wire.errors import WireError
 
 _QUEUE_BYTES: Final = 16 << 20
 _MAX_RUNS: Final = 50_000
@@ -71,7 +75,6 @@ class Copier:
         self._transaction = TargetTransaction(target, transactional_id, limits)
         self._writer = TargetWriter(target, self._transaction, limits)
         self._state = StateWriter(target, name, self._writer, limits.request_timeout_s)
-        self._check = TargetCheck(target, self._source_starts)
         self._reader = SourceReader(source, {})
         self._log = PositionLog()
         self._parts: dict[TopicPartition, CopiedPartition] = {}
@@ -98,23 +101,24 @@ class Copier:
 
     # -- the caller's side -------------------------------------------------------------------------------------------
 
-    def fence(self) -> None:
-        """Take the transactional id, and wait until its open transaction has ended.
+    def fence(self, lifetime: Deadline | None = None) -> None:
+        """Take the transactional id, and wait until its open transaction has ended or `lifetime` is cancelled.
 
         Raises CopierLost while the target is away; AccessDenied, NotOffered or OperationFailed if it refuses."""
         self._halt()
         with self._halting():
-            self._transaction.fence()
+            self._transaction.fence(Deadline(self._limits.request_timeout_s, whole=lifetime))
 
     def start(
         self,
         partitions: Mapping[TopicPartition, MirroredTopic],
         first_positions: Mapping[TopicPartition, CopyPosition] | None = None,
+        lifetime: Deadline | None = None,
     ) -> None:
         """Load the positions. `first_positions` apply to partitions without a stored position; other such partitions
         start at the source's first record. Raises as `fence` does."""
         with self._halting(), lost_when_away():
-            deadline = Deadline(self._limits.transaction_timeout_ms / 1000)
+            deadline = Deadline(self._limits.transaction_timeout_ms / 1000, whole=lifetime)
             self._state.open(deadline.at_most(self._limits.request_timeout_s))
             self._log = PositionLog.load(self._target, self._name, partitions, deadline)
         parts = {}
@@ -180,19 +184,16 @@ class Copier:
         self._halt()
 
     def progress(self) -> CopierProgress:
-        away = self._reader.away
-        polled_ms = self._polled_ms if away is None else -1
         partitions = {}
         for source, part in self._parts.items():
             is_current = part.is_reading and part.read_offset != UNKNOWN_OFFSET
-            seen_ms = max(part.source_seen_ms, polled_ms) if is_current else part.source_seen_ms
+            seen_ms = max(part.source_seen_ms, self._polled_ms) if is_current else part.source_seen_ms
             position = part.position if part.is_stored else None
             partitions[source] = PartitionProgress(
                 position, part.source_end, seen_ms, part.oldest_timestamp_ms, part.stop
             )
-        source_away = self._source_problem if away is None else away.message
         target_away = self._target_problem or next(iter(self._write_problems.copy().values()), None)
-        return CopierProgress(partitions, self._records, self._size_bytes, source_away, target_away)
+        return CopierProgress(partitions, self._records, self._size_bytes, self._source_problem, target_away)
 
     @contextmanager
     def _halting(self) -> Iterator[None]:
@@ -221,12 +222,14 @@ class Copier:
         has_room = self._writer.queued_bytes < _QUEUE_BYTES
         is_waiting_for_both = self._writer.is_sending or self._writer.has_results or not has_room
         events = self._reader.poll(0.0 if is_waiting_for_both else wait_s) if has_room else []
-        if has_room and self._reader.away is None:
-            self._polled_ms = now_ms()
+        away = self._reader.away
+        self._source_problem = None if away is None else away.message
+        if has_room and away is None:
+            self._polled_ms = now_ms() - int(self._source.client.silent_s * 1000)
         for event in events:
             part = self._parts[event.partition]
             if isinstance(event, SourceStopped):
-                part.source_stop = event
+                part.pending_stop = event.at, StopOrigin.READ
                 self._stop_if_drained(part)
             else:
                 self._take_batches(part, event)
@@ -239,19 +242,17 @@ class Copier:
 
     def _take_batches(self, part: CopiedPartition, event: SourceBatches) -> None:
         part.clear_stop(StopOrigin.READ)
-        part.read_offset, part.read_epoch = event.next_offset, event.source_epoch
-        part.source_end, part.source_seen_ms = event.stable_offset, max(part.source_seen_ms, self._polled_ms)
+        part.note_read(event, now_ms())
         if event.batches:
             self._writer.add(part, event.batches)
-            if part.oldest_timestamp_ms < 0:
-                part.oldest_timestamp_ms = event.batches[0].max_timestamp_ms
         elif not part.queue and (event.next_offset > part.position.source_offset or not part.is_stored):
             self._change(part)
 
     def _stop_if_drained(self, part: CopiedPartition) -> None:
-        """The source's stop takes effect when the batches before it are committed."""
-        if part.source_stop is not None and not part.queue and part not in self._changed:
-            part.set_stop(part.source_stop.at(part.position), StopOrigin.READ)
+        """A stop at a source offset takes effect when the batches before that offset are committed."""
+        if part.pending_stop is not None and not part.queue and part not in self._changed:
+            stop_at, origin = part.pending_stop
+            part.set_stop(stop_at(part.position), origin)
             self._has_new_acceptance = True
             self._release([part])
 
@@ -271,7 +272,7 @@ class Copier:
         self._reader.remove([part.source for part in parts if part.is_reading])
         for part in parts:
             self._writer.drop(part)
-            part.is_reading, part.read_offset, part.source_stop = False, UNKNOWN_OFFSET, None
+            part.forget_read()
 
     # -- the target's responses --------------------------------------------------------------------------------------
 
@@ -303,14 +304,20 @@ class Copier:
             self._open_runs += len(batch.source_runs)
 
     def _refused(self, part: CopiedPartition, refused: BatchRefused) -> None:
-        """An unexpected error stops the partition only when it recurs."""
-        if refused.code in REFUSALS or (part.aborts and refused.code != errors.UNKNOWN_TOPIC_ID):
-            part.set_stop(target_stops.refused_batch(part, refused, part.queue[0]), StopOrigin.WRITE)
-            self._write_problems.pop(part, None)
-        if refused.is_clean:
-            self._release([part])
-        else:
+        """A batch is halved until the refused record is found. An unexpected error stops the partition only when it
+        recurs."""
+        self._write_problems.pop(part, None)
+        if not refused.is_clean:
+            if refused.code in REFUSALS or (part.aborts and refused.code != errors.UNKNOWN_TOPIC_ID):
+                part.set_stop(target_stops.refused_batch(part, refused), StopOrigin.WRITE)
             self._abort_for(part)
+        elif refused.code in RECORD_REFUSALS and (smaller := _halves_if_possible(part.queue[0])):
+            self._writer.replace_first(part, smaller)
+        else:
+            batch = part.queue[0]
+            self._release([part])
+            part.pending_stop = partial(target_stops.refused_record, part, refused, batch), StopOrigin.WRITE
+            self._stop_if_drained(part)
 
     def _abort_for(self, part: CopiedPartition) -> None:
         """A partition that causes one abort after another waits for the next periodic check, so that others go on."""
@@ -353,8 +360,7 @@ class Copier:
         if in_doubt or self._writer.is_sending or self._writer.has_results:
             return False
         if not self._must_abort:
-            deadline = Deadline(self._limits.request_timeout_s)
-            for part in with_foreign_gaps(self._target, self._changed, deadline):
+            for part in with_foreign_gaps(self._target, self._changed, self._transaction.deadline()):
                 self._abort_for(part)
         was_aborted = self._must_abort or not self._changed
         if was_aborted:
@@ -424,21 +430,21 @@ class Copier:
             self._has_new_acceptance = False
             for source, accepted in self._accepted.copy().items():
                 if (part := self._parts.get(source)) is not None and part.is_accepted(accepted):
-                    self._release([part])
-                    part.resumed = accepted.resumed
-                    self._change(part)
+                    self._resume(part, accepted)
+
+    def _resume(self, part: CopiedPartition, accepted: PartitionStop) -> None:
+        self._release([part])
+        if accepted.cause is StopCause.TARGET_RECREATED:
+            part.begin_anew()
+            self._check_soon([part])
+        else:
+            part.resumed = accepted.resumed
+            self._change(part)
 
     def _run_check(self, parts: list[CopiedPartition]) -> None:
         """Start reading the partitions that pass, and stop those that fail."""
-        new = [part for part in parts if part.starts_at_log_start and not part.is_reading]
-        starts = self._source_starts(new) if new else {}
-        for part in new:
-            part.position = part.position._replace(
-                source_topic_id=part.topic.source_id, source_offset=starts.get(part.source, UNKNOWN_OFFSET)
-            )
-        known = [part for part in parts if part.position.source_offset != UNKNOWN_OFFSET]
         try:
-            stops, self._target_problem = self._check.run(known, Deadline(self._limits.request_timeout_s))
+            stops, self._target_problem = check_targets(self._target, parts, self._transaction.deadline())
         except (Unreachable, DeadlineExceeded) as error:
             stops, self._target_problem = {}, error.message
         for part, stop in stops.items():
@@ -458,20 +464,6 @@ class Copier:
         self._retry_s = min(_MAX_RETRY_S, 2 * self._retry_s) if self._unchecked else _FIRST_RETRY_S
         self._check_unchecked_at_s = time.monotonic() + self._retry_s
 
-    def _source_starts(self, parts: list[CopiedPartition]) -> dict[TopicPartition, int]:
-        """A topic that is missing or denied starts at 0, where the source reader finds and reports the cause."""
-        deadline = Deadline(self._limits.request_timeout_s)
-        wanted = by_topic(part.source for part in parts)
-        try:
-            topics = self._source.refresh(deadline, wanted).topics
-            refused = {topic.name for topic in topics if topic.error_code and not topic.partitions}
-            found = edges(self._source, {name: wanted[name] for name in wanted.keys() - refused}, deadline)
-        except (Unreachable, DeadlineExceeded) as error:
-            self._source_problem = error.message
-            return {}
-        self._source_problem = next((error.message for error in found.failures.values()), None)
-        return known_offsets(found.first, wanted) | {part.source: 0 for part in parts if part.source[0] in refused}
-
     def _read_source_ends(self) -> None:
         """For the partitions that the reader does not report on: stopped ones, and all while the queue is full."""
         is_polling = self._writer.queued_bytes < _QUEUE_BYTES
@@ -486,3 +478,11 @@ class Copier:
             for part in parts:
                 if part.source in ends:
                     part.source_end, part.source_seen_ms = ends[part.source], seen_ms
+
+
+def _halves_if_possible(batch: OutgoingBatch) -> list[OutgoingBatch]:
+    """A batch that was passed on unchanged may have a correct checksum and invalid records."""
+    with suppress(WireError):
+        if batch.count > 1:
+            return halves(batch)
+    return []

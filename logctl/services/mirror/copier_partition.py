@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from enum import Enum
 from typing import Final
 
 from logctl.client.positions import TopicPartition
 from logctl.mirror.definition import MirroredTopic
-from logctl.mirror.progress import CopyPosition, OffsetRun, PartitionStop
+from logctl.mirror.progress import CopyPosition, OffsetRun, PartitionStop, StopCause
 from logctl.services.mirror.batches import OutgoingBatch
-from logctl.services.mirror.source_reader import SourceStopped
+from logctl.services.mirror.source_reader import SourceBatches
 from logctl.services.mirror.target_writer import TargetLane
 
 UNKNOWN_OFFSET: Final = -1
@@ -40,14 +41,14 @@ class CopiedPartition(TargetLane):
         self.source = source
         self.topic = topic
         self.is_stored = stored is not None
-        self.starts_at_log_start = stored is None and first is None
         if first is None:
-            first = CopyPosition(topic.source_id, topic.target_id, UNKNOWN_OFFSET, 0)
+            first = CopyPosition(topic.source_id, topic.target_id, 0, 0)
         self.position = stored or first._replace(timestamp_ms=-1)
         self.checked_offset = self.position.target_offset
         self.markers_due = int(self.ends_with_copy)
         self.is_suspect = False
         self.missing_since_s: float | None = None
+        self.new_target_id: bytes | None = None
         self.aborts = 0
         self.causes_abort = False
         self.held_until_s = 0.0
@@ -55,7 +56,9 @@ class CopiedPartition(TargetLane):
         self.is_reading = False
         self.read_offset = UNKNOWN_OFFSET
         self.read_epoch = -1
-        self.source_stop: SourceStopped | None = None
+        self.pending_stop: tuple[Callable[[CopyPosition], PartitionStop], StopOrigin] | None = None
+        self._caught_up: list[tuple[int, int]] = []
+        """Source offsets that were read and are not committed, each with its `caught_up_ms`."""
         self.source_end = UNKNOWN_OFFSET
         self.source_seen_ms = -1
         self.oldest_timestamp_ms = -1
@@ -87,6 +90,17 @@ class CopiedPartition(TargetLane):
     def target_name(self) -> str:
         return f"partition {self.partition[1]} of {self.partition[0]} on the target"
 
+    def note_read(self, read: SourceBatches, now_ms: int) -> None:
+        self.read_offset, self.read_epoch = read.next_offset, read.source_epoch
+        self.source_end, self.source_seen_ms = read.stable_offset, now_ms
+        if not self._caught_up or self._caught_up[-1][1] != read.caught_up_ms:
+            self._caught_up.append((read.next_offset, read.caught_up_ms))
+        if read.batches and self.oldest_timestamp_ms < 0:
+            self.oldest_timestamp_ms = read.batches[0].max_timestamp_ms
+
+    def forget_read(self) -> None:
+        self.is_reading, self.read_offset, self.pending_stop, self._caught_up = False, UNKNOWN_OFFSET, None, []
+
     def appended(self, batch: OutgoingBatch, base_offset: int) -> bool:
         """Note a batch of the open transaction. False if its offset shows that the target has lost records."""
         if self.runs:
@@ -104,21 +118,26 @@ class CopiedPartition(TargetLane):
     def next_position(self, now_ms: int) -> CopyPosition:
         """The position that the open transaction stores. `updated_ms` always grows: it identifies the position."""
         old = self.position
-        source_id, target_id, source, target, epoch, timestamp_ms, _, skipped, *_ = self.resumed or old
+        source_id, target_id, source, target, epoch, timestamp_ms, _, skipped, caught_up_ms = self.resumed or old
+        if caught_up_ms < 0 and source_id == old.source_topic_id:
+            caught_up_ms = old.caught_up_ms
         if self.runs:
             last = self.runs[-1]
             source, target = last.source_offset + last.length, last.target_offset + last.length
             epoch, timestamp_ms = self.last_epoch, self.last_timestamp_ms
         if not self.queue and self.read_offset > source:
             source, epoch = self.read_offset, self.read_epoch
-        updated_ms = max(now_ms, old.updated_ms + 1)
-        return CopyPosition(source_id, target_id, source, target, epoch, timestamp_ms, updated_ms, skipped)
+        for offset, time_ms in self._caught_up:
+            if offset <= source or caught_up_ms < 0:
+                caught_up_ms = time_ms
+        times = timestamp_ms, max(now_ms, old.updated_ms + 1)
+        return CopyPosition(source_id, target_id, source, target, epoch, *times, skipped, caught_up_ms)
 
     def committed(self, position: CopyPosition) -> None:
         old, self.position = self.position, position
-        self.is_stored, self.starts_at_log_start = True, False
-        is_moved = (old.target_topic_id, old.target_offset) != (position.target_topic_id, position.target_offset)
-        if self.runs or is_moved:
+        self.is_stored = True
+        self._caught_up = [entry for entry in self._caught_up if entry[0] > position.source_offset]
+        if self.runs or old.target_offset != position.target_offset:
             self.checked_offset, self.markers_due = position.target_offset, int(bool(self.runs))
             self.is_suspect, self.aborts, self.held_until_s = False, 0, 0.0
         self.oldest_timestamp_ms = self.queue[0].max_timestamp_ms if self.queue else -1
@@ -133,7 +152,7 @@ class CopiedPartition(TargetLane):
 
     def set_stop(self, stop: PartitionStop, origin: StopOrigin) -> None:
         """`resumed.updated_ms` is taken from the position, which ties an acceptance to this stop."""
-        if stop.resumed is not None:
+        if stop.resumed is not None and stop.cause is not StopCause.TARGET_RECREATED:
             stop = stop._replace(resumed=stop.resumed._replace(updated_ms=self.position.updated_ms))
         self.stop, self.stop_origin = stop, origin
 
@@ -142,8 +161,24 @@ class CopiedPartition(TargetLane):
             self.stop = self.stop_origin = None
 
     def is_accepted(self, accepted: PartitionStop) -> bool:
-        """Whether `accepted` was made for the current stop. The loss may have grown since; the partition then stops
-        again."""
-        if self.stop is None or self.stop.resumed is None or accepted.resumed is None:
+        """Whether `accepted` was made for the current stop. The loss may have grown since the acceptance; the
+        partition then stops again. A deleted target topic is copied again once a new topic exists."""
+        if self.stop is None or accepted.cause is not self.stop.cause:
             return False
-        return accepted.cause is self.stop.cause and accepted.resumed.updated_ms == self.position.updated_ms
+        if accepted.resumed is None or self.stop.resumed is None:
+            return False
+        if accepted.cause is StopCause.TARGET_RECREATED and self.new_target_id is None:
+            return False
+        return _identity(accepted.resumed) == _identity(self.stop.resumed)
+
+    def begin_anew(self) -> None:
+        """Copy to a new target topic from the source's first record. The first commit replaces the stored position."""
+        assert self.new_target_id is not None, "the target topic was not created again"
+        self.position = CopyPosition(self.topic.source_id, self.new_target_id, 0, 0)
+        self.is_stored, self.stop, self.stop_origin, self.new_target_id = False, None, None, None
+        self.aborts, self.held_until_s = 0, 0.0
+        self.suspect()
+
+
+def _identity(resumed: CopyPosition) -> tuple[bytes, bytes, int]:
+    return resumed.source_topic_id, resumed.target_topic_id, resumed.updated_ms

@@ -98,7 +98,7 @@ class CopyWorker:
         try:
             # The first check spares the current owner a needless new epoch; only the second makes copying safe.
             if self._may_copy(assignment, group, lifetime):
-                copier.fence()
+                copier.fence(lifetime)
                 if self._may_copy(assignment, group, lifetime):
                     self._copy(copier, assignment, group.cluster, lifetime)
                     return True
@@ -123,7 +123,7 @@ class CopyWorker:
         """Returns after a commit, when the assignment or its partitions have changed."""
         published = self._shared.published
         partitions = _owned(published, assignment)
-        copier.start(partitions, self._first_positions(target, lifetime))
+        copier.start(partitions, self._first_positions(target, lifetime), lifetime)
         self.started, self.error = assignment, None
         share = f"slot {assignment.slot}, instances: {len(assignment.members)}"
         self._service.log("copy", f"Copying {len(partitions)} of {len(published.copied())} partitions ({share})")

@@ -7,7 +7,7 @@ read, because the mirror's aborted batches and repeated markers take offsets too
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any, Final, NamedTuple
 
 from logctl.client.configs import topic_configs
@@ -19,18 +19,21 @@ from logctl.mirror.progress import PartitionStop, StopCause
 from logctl.services.mirror import target_stops
 from logctl.services.mirror.copier_partition import CopiedPartition
 from logctl.services.mirror.target_scan import ScanRange, ScanResult, ScanVerdict, scan_ranges
-from logctl.services.mirror.target_writer import NO_TOPIC_ID
 from logctl.wire import errors
+from logctl.wire.primitives import ZERO_UUID
 
 _PATIENCE_S: Final = 2.0
 """How long a topic may be unknown, or a transaction open, before the partition stops. Brokers learn of a new topic one
 by one, and a marker follows the end of its transaction."""
 
+Verdicts = dict[CopiedPartition, PartitionStop | None]
+"""None is a pass; a partition without an entry is undecided."""
+
 
 class TargetFindings(NamedTuple):
-    """A partition without an entry in `stops` is undecided, and None is a pass. `problem`: why some are undecided."""
+    """`problem`: why some partitions are undecided."""
 
-    stops: dict[CopiedPartition, PartitionStop | None]
+    stops: Verdicts
     problem: str | None
 
 
@@ -38,80 +41,69 @@ def known_offsets(offsets: OffsetsByPartition, topics: Iterable[str]) -> dict[To
     return {(name, at): offset for name in topics for at, offset in enumerate(offsets.of(name)) if offset is not None}
 
 
-class TargetCheck:
-    """Runs between transactions. `source_starts` gives the first offsets of source partitions, as far as known."""
+def check_targets(cluster: Cluster, parts: list[CopiedPartition], deadline: Deadline) -> TargetFindings:
+    """Call it between transactions. Raises Unreachable and DeadlineExceeded."""
+    stops: Verdicts = {}
+    existing = _check_topics(cluster, parts, stops, deadline)
+    wanted = by_topic(part.partition for part in existing)
+    found = edges(cluster, wanted, deadline)
+    starts, ends = known_offsets(found.first, wanted), known_offsets(found.end, wanted)
+    ranges: dict[CopiedPartition, ScanRange] = {}
+    for part in existing:
+        start, end = starts.get(part.partition), ends.get(part.partition)
+        if start is None or end is None:
+            continue
+        if end < part.position.target_offset:
+            stops[part] = target_stops.target_truncated(part, end)
+        elif unread := _unread(part, start, end):
+            ranges[part] = unread
+        else:
+            stops[part], part.missing_since_s = None, None
+    results = scan_ranges(cluster, {part.partition: unread for part, unread in ranges.items()}, deadline)
+    for part, unread in ranges.items():
+        _judge(part, results[part.partition], unread, stops)
+    return TargetFindings(stops, next((error.message for error in found.failures.values()), None))
 
-    def __init__(
-        self, cluster: Cluster, source_starts: Callable[[list[CopiedPartition]], Mapping[TopicPartition, int]]
-    ) -> None:
-        self._cluster = cluster
-        self._source_starts = source_starts
 
-    def run(self, parts: list[CopiedPartition], deadline: Deadline) -> TargetFindings:
-        """Raises Unreachable and DeadlineExceeded."""
-        stops: dict[CopiedPartition, PartitionStop | None] = {}
-        existing = self._check_topics(parts, stops, deadline)
-        wanted = by_topic(part.partition for part in existing)
-        found = edges(self._cluster, wanted, deadline)
-        starts, ends = known_offsets(found.first, wanted), known_offsets(found.end, wanted)
-        ranges: dict[CopiedPartition, ScanRange] = {}
-        for part in existing:
-            start, end = starts.get(part.partition), ends.get(part.partition)
-            if start is None or end is None:
-                continue
-            if end < part.position.target_offset:
-                stops[part] = target_stops.target_truncated(part, end)
-            elif unread := _unread(part, start, end):
-                ranges[part] = unread
-            else:
-                stops[part], part.missing_since_s = None, None
-        results = scan_ranges(self._cluster, {part.partition: unread for part, unread in ranges.items()}, deadline)
-        for part, unread in ranges.items():
-            _judge(part, results[part.partition], unread, stops)
-        return TargetFindings(stops, next((error.message for error in found.failures.values()), None))
+def _check_topics(
+    cluster: Cluster, parts: list[CopiedPartition], stops: Verdicts, deadline: Deadline
+) -> list[CopiedPartition]:
+    """Returns the partitions whose offsets are to be checked."""
+    names = {part.partition[0] for part in parts}
+    topics = {topic.name: topic for topic in cluster.refresh(deadline, names).topics}
+    restamping = _still_restamping(cluster, parts, deadline)
+    existing = []
+    for part in parts:
+        topic, part.new_target_id = topics[part.partition[0]], None
+        if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
+            stops[part] = target_stops.not_authorized(part, "DESCRIBE")
+        elif not topic.error_code and _is_recreated(part, topic):
+            stops[part], part.new_target_id = target_stops.target_recreated(part), topic.topic_id
+        elif part.partition[1] >= len(topic.partitions):
+            if _has_lasted(part):
+                stops[part] = target_stops.target_deleted(part)
+        elif topic.name in restamping:
+            stops[part] = target_stops.restamped(part)
+        else:
+            part.topic_id = topic.topic_id
+            if part.position.target_topic_id != topic.topic_id and topic.topic_id != ZERO_UUID:
+                part.position = part.position._replace(target_topic_id=topic.topic_id)
+                part.suspect()
+            existing.append(part)
+    return existing
 
-    def _check_topics(
-        self, parts: list[CopiedPartition], stops: dict[CopiedPartition, PartitionStop | None], deadline: Deadline
-    ) -> list[CopiedPartition]:
-        """Returns the partitions whose offsets are to be checked."""
-        names = {part.partition[0] for part in parts}
-        topics = {topic.name: topic for topic in self._cluster.refresh(deadline, names).topics}
-        restamping = self._still_restamping(parts, deadline)
-        existing, recreated = [], []
-        for part in parts:
-            topic = topics[part.partition[0]]
-            if topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
-                stops[part] = target_stops.not_authorized(part, "DESCRIBE")
-            elif not topic.error_code and _is_recreated(part, topic):
-                recreated.append(part)
-            elif part.partition[1] >= len(topic.partitions):
-                if _has_lasted(part):
-                    stops[part] = target_stops.target_deleted(part)
-            elif topic.name in restamping:
-                stops[part] = target_stops.restamped(part)
-            else:
-                part.topic_id = topic.topic_id
-                if part.position.target_topic_id != topic.topic_id and topic.topic_id != NO_TOPIC_ID:
-                    part.position = part.position._replace(target_topic_id=topic.topic_id)
-                    part.suspect()
-                existing.append(part)
-        starts = self._source_starts(recreated) if recreated else {}
-        for part in recreated:
-            target_id = topics[part.partition[0]].topic_id
-            stops[part] = target_stops.target_recreated(part, target_id, starts.get(part.source))
-        return existing
 
-    def _still_restamping(self, parts: list[CopiedPartition], deadline: Deadline) -> set[str]:
-        """Another attempt would abort the transaction of all partitions, so the setting is read first."""
-        stopped = {part.partition[0] for part in parts if part.stop and part.stop.cause is StopCause.TARGET_UNSUITABLE}
-        settings, _ = topic_configs(self._cluster, stopped, deadline, ["message.timestamp.type"])
-        return {name for name, entries in settings.items() if any(one.value == "LogAppendTime" for one in entries)}
+def _still_restamping(cluster: Cluster, parts: list[CopiedPartition], deadline: Deadline) -> set[str]:
+    """Another attempt would abort the transaction of all partitions, so the setting is read first."""
+    stopped = {part.partition[0] for part in parts if part.stop and part.stop.cause is StopCause.TARGET_UNSUITABLE}
+    settings, _ = topic_configs(cluster, stopped, deadline, ["message.timestamp.type"])
+    return {name for name, entries in settings.items() if any(one.value == "LogAppendTime" for one in entries)}
 
 
 def _is_recreated(part: CopiedPartition, topic: Any) -> bool:
     """A topic that was replaced before the first copy has lost nothing."""
     ids = {part.position.target_topic_id, topic.topic_id}
-    return len(ids) == 2 and NO_TOPIC_ID not in ids and part.position.target_offset > 0
+    return len(ids) == 2 and ZERO_UUID not in ids and part.position.target_offset > 0
 
 
 def _has_lasted(part: CopiedPartition) -> bool:
@@ -133,9 +125,7 @@ def _unread(part: CopiedPartition, start: int, end: int) -> ScanRange | None:
     return None
 
 
-def _judge(
-    part: CopiedPartition, result: ScanResult, unread: ScanRange, stops: dict[CopiedPartition, PartitionStop | None]
-) -> None:
+def _judge(part: CopiedPartition, result: ScanResult, unread: ScanRange, stops: Verdicts) -> None:
     verdict, offset = result
     if offset > part.checked_offset:
         part.checked_offset, part.markers_due = offset, 0

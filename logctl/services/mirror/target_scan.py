@@ -13,6 +13,7 @@ from logctl.client.routing import Cluster
 from logctl.wire import errors
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchPartition, FetchRequest, FetchTopic
+from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import read_header
 
 _RESPONSE_BYTES: Final = 4 << 20
@@ -143,5 +144,5 @@ def _request(
             )
             for number in numbers
         ]
-        topics.append(FetchTopic(topic=name, topic_id=cluster.topic_ids.get(name, bytes(16)), partitions=entries))
+        topics.append(FetchTopic(topic=name, topic_id=cluster.topic_ids.get(name, ZERO_UUID), partitions=entries))
     return FetchRequest(max_bytes=_RESPONSE_BYTES, isolation_level=int(committed), topics=topics)

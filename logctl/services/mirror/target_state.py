@@ -15,7 +15,8 @@ from logctl.mirror.positions import PositionLog
 from logctl.mirror.progress import CopyPosition, OffsetRun
 from logctl.services.mirror.batches import OutgoingBatch
 from logctl.services.mirror.copier_types import CopierLost
-from logctl.services.mirror.target_writer import NO_TOPIC_ID, REFUSALS, BatchRefused, TargetLane, TargetWriter
+from logctl.services.mirror.target_writer import REFUSALS, BatchRefused, TargetLane, TargetWriter
+from logctl.wire.primitives import ZERO_UUID
 from logctl.wire.records import NewRecord, build_batch
 
 _BATCH_BYTES: Final = 256 << 10
@@ -28,7 +29,7 @@ class StateWriter:
         self._writer = writer
         self._timeout_s = timeout_s
         self._topics = positions_topic(name), offsets_topic(name)
-        self._lanes = [TargetLane((topic, 0), NO_TOPIC_ID) for topic in self._topics]
+        self._lanes = [TargetLane((topic, 0), ZERO_UUID) for topic in self._topics]
 
     def open(self, deadline: Deadline) -> None:
         """Find the state topics, and begin with empty lanes."""

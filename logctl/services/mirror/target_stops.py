@@ -2,13 +2,25 @@
 
 from __future__ import annotations
 
+from typing import Final
+
+from logctl.mirror import topic_stops
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.services.mirror.batches import OutgoingBatch
 from logctl.services.mirror.copier_partition import CopiedPartition
-from logctl.services.mirror.target_writer import BatchRefused
+from logctl.services.mirror.target_writer import RECORD_REFUSALS, BatchRefused
 from logctl.wire import errors
 
-_GOES_ON = "the mirror then goes on by itself"
+_GOES_ON: Final = "the mirror then goes on by itself"
+_CHECK_POLICY: Final = "check the target topic's cleanup.policy (compaction needs keys)"
+_REPAIRS: Final = {
+    errors.MESSAGE_TOO_LARGE: (StopCause.RECORD_TOO_LARGE, "raise max.message.bytes of the target topic"),
+    errors.RECORD_LIST_TOO_LARGE: (StopCause.RECORD_TOO_LARGE, "raise segment.bytes of the target topic"),
+    errors.INVALID_TIMESTAMP: (
+        StopCause.RECORD_REFUSED,
+        "raise message.timestamp.before.max.ms or message.timestamp.after.max.ms of the target topic",
+    ),
+}
 
 
 def _resume(part: CopiedPartition) -> str:
@@ -49,21 +61,20 @@ def target_truncated(part: CopiedPartition, end: int) -> PartitionStop:
 
 
 def target_deleted(part: CopiedPartition) -> PartitionStop:
-    return PartitionStop(
-        StopCause.TARGET_RECREATED,
-        f"{part.target_name} does not exist",
-        f"create the topic on the target, and run {_resume(part)} to copy it again",
-    )
+    topic, position = part.topic, part.position
+    if position.target_offset:
+        return topic_stops.target_deleted(topic.source, topic.target, topic.source_id, position.target_topic_id)
+    advice = f"check that the mirror may create topics and partitions on the target; {_GOES_ON}"
+    return PartitionStop(StopCause.TARGET_UNSUITABLE, f"{part.target_name} does not exist", advice)
 
 
-def target_recreated(part: CopiedPartition, target_id: bytes, source_start: int | None) -> PartitionStop:
-    """`source_start` is None while the source does not answer."""
-    resumed = None if source_start is None else CopyPosition(part.topic.source_id, target_id, source_start, 0)
+def target_recreated(part: CopiedPartition) -> PartitionStop:
+    """`resumed` is that of the deleted topic, so that one acceptance covers the deletion and the new topic."""
     return PartitionStop(
         StopCause.TARGET_RECREATED,
         f"topic {part.partition[0]} on the target was deleted and created again, so the copied records are gone",
         f"run {_resume(part)} to copy the topic again from the source's first record",
-        resumed,
+        CopyPosition(part.topic.source_id, part.position.target_topic_id, 0, 0),
     )
 
 
@@ -83,22 +94,33 @@ def not_authorized(part: CopiedPartition, operation: str) -> PartitionStop:
     )
 
 
-def refused_batch(part: CopiedPartition, refused: BatchRefused, batch: OutgoingBatch) -> PartitionStop:
+def refused_batch(part: CopiedPartition, refused: BatchRefused) -> PartitionStop:
     if refused.code == errors.TOPIC_AUTHORIZATION_FAILED:
         return not_authorized(part, "WRITE")
+    return PartitionStop(
+        StopCause.RECORD_REFUSED,
+        f"{part.target_name} refuses the mirror's batches: {_reason(refused)}",
+        f"check the target topic's settings and the log of the partition's leader; {_GOES_ON}",
+    )
+
+
+def refused_record(
+    part: CopiedPartition, refused: BatchRefused, batch: OutgoingBatch, position: CopyPosition
+) -> PartitionStop:
+    """`batch` is the first behind `position`. It has several records only if they cannot be decoded."""
+    if refused.code not in RECORD_REFUSALS:
+        return refused_batch(part, refused)
+    cause, repair = _REPAIRS.get(refused.code, (StopCause.RECORD_REFUSED, _CHECK_POLICY))
+    records = "the record" if batch.count == 1 else f"the batch of {batch.count:,} records"
+    skipped = position.skipped + batch.count
+    return PartitionStop(
+        cause,
+        f"{part.target_name} refuses {records} at source offset {batch.first_offset}: {_reason(refused)}",
+        f"{repair}, or run {_resume(part)} to skip {records}",
+        position._replace(source_offset=batch.next_offset, source_epoch=batch.source_epoch, skipped=skipped),
+    )
+
+
+def _reason(refused: BatchRefused) -> str:
     info = errors.describe(refused.code)
-    problem = f"{part.target_name} refuses {_records(refused, batch)}: {info.name}: {refused.message or info.meaning}"
-    if refused.code in (errors.MESSAGE_TOO_LARGE, errors.RECORD_LIST_TOO_LARGE):
-        setting = "max.message.bytes" if refused.code == errors.MESSAGE_TOO_LARGE else "segment.bytes"
-        advice = f"raise {setting} on the target topic; the batch has {len(batch.data):,} bytes as it is sent"
-        return PartitionStop(StopCause.RECORD_TOO_LARGE, problem, f"{advice}; {_GOES_ON}")
-    settings = "cleanup.policy (compaction needs keys), the timestamp limits and the message format"
-    return PartitionStop(StopCause.RECORD_REFUSED, problem, f"check the target topic's {settings}; {_GOES_ON}")
-
-
-def _records(refused: BatchRefused, batch: OutgoingBatch) -> str:
-    if batch.count > 1 and not refused.record_indexes:
-        return f"the batch of source offsets {batch.first_offset} to {batch.next_offset - 1}"
-    index = min(refused.record_indexes, default=0)
-    runs = [run for run in batch.offset_runs(0) if run.target_offset <= index] or batch.offset_runs(0)[:1]
-    return f"the record at source offset {runs[-1].source_offset + index - runs[-1].target_offset}"
+    return f"{info.name}: {refused.message or info.meaning}"

@@ -71,12 +71,12 @@ class TargetTransaction:
         """Whether the end of a transaction bumps the epoch, so that a batch which arrives later is refused."""
         return self._requests.protocol is VERSION_2
 
-    def fence(self) -> None:
+    def fence(self, deadline: Deadline) -> None:
         self.identity, self.is_open = NO_IDENTITY, False
         self._added.clear()
         with lost_when_away():
-            self._requests.protocol = protocol_of(self._cluster, self._deadline())
-            self._next_epoch()
+            self._requests.protocol = protocol_of(self._cluster, deadline)
+            self._next_epoch(deadline)
 
     def add(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
         """Call it before batches are sent. Returns the error codes of the partitions that cannot be written."""
@@ -86,7 +86,7 @@ class TargetTransaction:
         refused: dict[TopicPartition, int] = {}
         new = set(partitions) - self._added
         with lost_when_away():
-            while new and (codes := self._requests.add_partitions_or_none(self.identity, new, self._deadline())):
+            while new and (codes := self._requests.add_partitions_or_none(self.identity, new, self.deadline())):
                 refused |= codes
                 new -= codes.keys()
         self._added |= new
@@ -98,7 +98,7 @@ class TargetTransaction:
         if self.is_open:
             self.is_open = False
             with lost_when_away():
-                self.identity = self._requests.end(self.identity, commit, deadline or self._deadline())
+                self.identity = self._requests.end(self.identity, commit, deadline or self.deadline())
             self._added.clear()
 
     def prepare_next(self, was_aborted: bool) -> None:
@@ -106,12 +106,13 @@ class TargetTransaction:
         numbers are unknown."""
         if not self.fences_late_batches and (was_aborted or self._requests.in_doubt):
             with lost_when_away():
-                self._next_epoch()
+                self._next_epoch(self.deadline())
 
-    def _next_epoch(self) -> None:
+    def _next_epoch(self, deadline: Deadline) -> None:
         timeout_ms = self._limits.transaction_timeout_ms
-        self.identity = self._requests.init_producer_id(timeout_ms, self.identity, self._deadline())
+        self.identity = self._requests.init_producer_id(timeout_ms, self.identity, deadline)
         self._requests.in_doubt = False
 
-    def _deadline(self) -> Deadline:
+    def deadline(self) -> Deadline:
+        """For one request to the target."""
         return Deadline(self._limits.request_timeout_s)

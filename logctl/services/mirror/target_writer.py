@@ -36,8 +36,8 @@ from logctl.services.mirror.rate_limit import RateLimit
 from logctl.services.mirror.target_transaction import EPOCH_LOST, TargetTransaction
 from logctl.wire import errors
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
+from logctl.wire.primitives import ZERO_UUID
 
-NO_TOPIC_ID: Final = bytes(16)
 _MAX_IN_FLIGHT: Final = 5
 _REQUEST_BYTES: Final = 2 << 20
 _MIN_WINDOW_BYTES: Final = 128 << 10
@@ -58,20 +58,23 @@ _NOT_YET: Final = frozenset(
     )
 )
 """Returned before the append. Other retriable errors, NOT_LEADER_OR_FOLLOWER among them, may follow an append."""
-REFUSALS: Final = frozenset(
+RECORD_REFUSALS: Final = frozenset(
     (
         errors.MESSAGE_TOO_LARGE,
         errors.RECORD_LIST_TOO_LARGE,
         errors.CORRUPT_MESSAGE,
         errors.INVALID_RECORD,
         errors.INVALID_TIMESTAMP,
-        errors.INVALID_TOPIC_EXCEPTION,
-        errors.POLICY_VIOLATION,
-        errors.TOPIC_AUTHORIZATION_FAILED,
-        errors.UNSUPPORTED_COMPRESSION_TYPE,
-        errors.UNSUPPORTED_FOR_MESSAGE_FORMAT,
     )
 )
+"""Caused by single records, or by their size together."""
+REFUSALS: Final = RECORD_REFUSALS | {
+    errors.INVALID_TOPIC_EXCEPTION,
+    errors.POLICY_VIOLATION,
+    errors.TOPIC_AUTHORIZATION_FAILED,
+    errors.UNSUPPORTED_COMPRESSION_TYPE,
+    errors.UNSUPPORTED_FOR_MESSAGE_FORMAT,
+}
 """The batch was not appended, and a repetition would be refused too."""
 
 
@@ -114,7 +117,6 @@ class BatchRefused(NamedTuple):
     code: int
     message: str | None
     is_clean: bool
-    record_indexes: tuple[int, ...] = ()
 
 
 class _ProduceFlight(NamedTuple):
@@ -311,7 +313,7 @@ class TargetWriter:
             topic = found.get(lane.partition[0])
             if topic is None or lane in self._refused:
                 continue
-            is_other = not topic.error_code and lane.topic_id not in (topic.topic_id, NO_TOPIC_ID)
+            is_other = not topic.error_code and lane.topic_id not in (topic.topic_id, ZERO_UUID)
             if is_other or topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 self._refuse(BatchRefused(lane, errors.UNKNOWN_TOPIC_ID, None, is_clean=False))
                 self._wake_at_s = 0.0
@@ -424,8 +426,7 @@ class TargetWriter:
         topic, number = lane.partition
         self._go_back(lane, may_be_appended, refusal(f"partition {number} of {topic}", code, message).message)
         if code in REFUSALS or not errors.describe(code).retriable:
-            indexes = () if result is None else tuple(entry.batch_index for entry in result.record_errors)
-            self._refuse(BatchRefused(lane, code, message, code in REFUSALS, indexes))
+            self._refuse(BatchRefused(lane, code, message, is_clean=code in REFUSALS))
         elif code not in _NOT_YET:
             self._stale_topics.add(topic)
 
