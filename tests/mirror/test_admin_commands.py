@@ -71,7 +71,8 @@ class Case:
         return next(bytes(one.value) for one in self.target.records(self.name)[0] if one.offset >= offset)
 
     def begin(self, *values: bytes) -> Producer:
-        producer = Producer({"bootstrap.servers": self.source.address, "transactional.id": f"t{next(_numbers)}"})
+        settings = {"bootstrap.servers": self.source.address, "transactional.id": f"t{next(_numbers)}", "log_level": 0}
+        producer = Producer(settings)
         producer.init_transactions(PATIENCE_S)
         producer.begin_transaction()
         producer.list_topics(self.name, PATIENCE_S)
@@ -140,7 +141,11 @@ def test_status_without_the_source_shows_the_last_report_and_its_age(case: Case)
     [row] = case.status("--source-lost")
     assert (row["behind"], row["is_exact"]) == (0, False)
     assert row["age_ms"] > 0
-    assert "later records are unknown" in case.logctl("status", "--source-lost").err
+    shown = case.logctl("status", "--source-lost")
+    assert "later records are unknown" in shown.err
+    assert " 0? " in shown.out
+    listed = {one["name"]: one for one in case.target.logctl("mirror", "list", "-o", "json").json["mirrors"]}
+    assert (listed[case.name]["state"], listed[case.name]["lag"]) == ("unassigned", None)
     other = case.logctl("status", "--from", case.target.address, code=2)
     assert f"but the source of mirror {case.name} is cluster" in other.err
 
@@ -235,9 +240,11 @@ def test_a_record_that_arrives_while_the_mirror_is_fenced_keeps_the_mirror_activ
     case.pair.assert_equal(case.name)
 
 
-@pytest.mark.parametrize("broken", ["fence_slots", "commit_groups"])
-def test_a_repeated_failover_completes_an_interrupted_one(
-    case: Case, broken: str, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(
+    ("broken", "by_journal"), [("fence_slots", False), ("commit_groups", False), ("write_stage", True)]
+)
+def test_an_interrupted_failover_is_completed(
+    case: Case, broken: str, by_journal: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fail(*_: object) -> None:
         raise Unreachable("the target does not answer")
@@ -248,7 +255,11 @@ def test_a_repeated_failover_completes_an_interrupted_one(
         patched.setattr(actions, broken, fail)
         assert run_command("mirror", "failover", case.name, "--to", case.target.address, *QUIET, "-y").code
     assert "the failover is incomplete" in case.logctl("status").err
-    case.logctl("failover", *QUIET, "-y")
+    if by_journal:
+        [plan_id] = run_command("audit", "list", "-o", "name").out.split()
+        case.target.logctl("audit", "resume", plan_id, "-y")
+    else:
+        case.logctl("failover", *QUIET, "-y")
     assert case.next_value() == b"v8"
     assert "incomplete" not in case.logctl("status").err
 

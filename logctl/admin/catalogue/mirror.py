@@ -68,8 +68,8 @@ def status(
     """Show how far each topic is behind its source, what a failover would lose now, and why a partition has stopped.
 
     BEHIND counts the records that exist only on the source, without transaction markers and aborted records. '<=' marks
-    an upper limit. If the source cannot be reached, the figures are those that the mirror last reported, and AGE is
-    their age. Exits with code 1 if a partition has stopped.
+    an upper limit. If the source cannot be reached, the figures are those that the mirror last reported, marked with
+    '?', and AGE is their age. Exits with code 1 if a partition has stopped.
     """
     from logctl.admin.mirrors.status import mirror_status
 

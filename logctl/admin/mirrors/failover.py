@@ -29,7 +29,7 @@ from logctl.admin.mirrors.states import (
     failover_state,
     group_resource,
 )
-from logctl.admin.mirrors.status import reported_loss
+from logctl.admin.mirrors.status import mirror_problems, reported_loss
 from logctl.admin.topics.changes import merged
 from logctl.admin.wording import listed
 from logctl.client.configs import Entity
@@ -75,21 +75,14 @@ class FailOverMirror(NamedTuple):
         if source is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups)
             warnings += CatchUp(source, target, mirror).check(deadline).warnings
-        resource = failover_resource(name)
-        sentence = f"record that the failover of mirror {name} is complete"
+            warnings += mirror_problems(mirror.control)
+        stops = () if stage is FailoverStage.STOPPED else (self._stop_step(arguments),)
         plans = [
-            Plan(
-                title,
-                (Change(resource, failover_state(stage), failover_state(FailoverStage.COMPLETE)),),
-                () if stage is FailoverStage.STOPPED else (self._stop_step(arguments),),
-                warnings=tuple(warnings),
-                wants=Wants(looks=(resource,)),
-            ),
+            Plan("", steps=stops, warnings=tuple(warnings)),
             _groups_plan(mirror, groups, arguments),
             *_settings_plans(target, mirror.definition, deadline),
             *_acl_plans(target, mirror.definition, deadline),
-            # As a disruptive step, this step is skipped after any failure.
-            Plan("", steps=(Step("mirror.complete", sentence, {"mirror": name}, Risk.DISRUPTIVE, (resource,)),)),
+            _completion_plan(name, stage),
         ]
         return PlannedMirrorChange(_joined(title, plans))
 
@@ -135,6 +128,14 @@ def _joined(title: str, plans: Sequence[Plan]) -> Plan:
         warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
         wants=merged([plan.wants for plan in plans]),
     )
+
+
+def _completion_plan(name: str, stage: FailoverStage) -> Plan:
+    """As a disruptive step, this step is skipped after any failure."""
+    resource, sentence = failover_resource(name), f"record that the failover of mirror {name} is complete"
+    change = Change(resource, failover_state(stage), failover_state(FailoverStage.COMPLETE))
+    step = Step("mirror.complete", sentence, {"mirror": name}, Risk.DISRUPTIVE, (resource,))
+    return Plan("", (change,), (step,), wants=Wants(looks=(resource,)))
 
 
 def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:

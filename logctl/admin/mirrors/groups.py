@@ -84,7 +84,9 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
     missing = labels(one for one in translations if one.verdict is GroupVerdict.NOT_TRANSLATED)
     movable = filter(is_movable, translations)
     early = labels(one for one in movable if one.translation and one.translation.accuracy is Accuracy.BEFORE_MAP)
+    is_active = any(one.is_active_on_source for one in translations)
     sentences = [
+        f"group {group} has members on the source, so it may read records on both clusters" if is_active else "",
         foreign and f"group {group} is not moved in {foreign}: the target has offsets that the mirror did not write",
         missing and f"group {group} is not moved in {missing}: its offsets there cannot be translated",
         early and f"group {group} is behind the oldest copied record in {early}, and continues at that record",

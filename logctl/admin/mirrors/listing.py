@@ -19,8 +19,8 @@ class ListedMirror(TypedDict):
     topics: int
     partitions: int
     stopped: Annotated[int, "partitions that are not being copied because of a fault"]
-    lag: Annotated[int | None, "source offsets that were not copied at the last report, markers included"]
-    behind_ms: Annotated[int | None, "the age of the oldest record that was not copied at the last report"]
+    lag: Annotated[int | None, "source offsets that are not copied, markers included; null unless it is running"]
+    behind_ms: Annotated[int | None, "the age of the oldest record that is not copied; null unless it is running"]
     records_per_s: float | None
     bytes_per_s: float | None
     reported_ms: Annotated[int | None, "when an instance last reported"]
@@ -81,7 +81,9 @@ class TranslatedOffset(TypedDict):
 
 
 def behind_text(item: Mapping[str, Any]) -> str:
-    """'<=12' where markers or aborted records may be among the counted offsets."""
+    """'<=12' where markers or aborted records may be among the counted offsets, and '12?' from the last report."""
+    if item["behind"] is not None and item["age_ms"]:
+        return f"{count_text(item['behind'])}?"
     is_limit = item["behind"] and not item["is_exact"]
     return f"{'<=' if is_limit else ''}{count_text(item['behind'])}"
 
@@ -120,7 +122,7 @@ MIRROR_STATUS: Final = Listing(
         plain("STATE", "state"),
         Column("BEHIND", behind_text, number=True, value=lambda item: item["behind"]),
         duration("DELAY", "behind_ms"),
-        duration("AGE", "age_ms", spare=USEFUL),
+        duration("AGE", "age_ms"),
         plain("EXACT", "is_exact", wide=True),
         count("LAG", "lag", wide=True),
         count("PARTITIONS", "partitions", wide=True),

@@ -28,9 +28,10 @@ from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, LogctlError, OperationFailed, UsageError
+from logctl.mirror.control import MirrorControl
 from logctl.mirror.instance_status import PartitionStatus
 from logctl.mirror.positions import read_positions
-from logctl.mirror.progress import CopyPosition
+from logctl.mirror.progress import CopyPosition, StopCause
 from logctl.mirror.selection import matches
 
 _STATES: Final = ("stopped", "failed-over", "unassigned", "waiting", "behind", "unknown", "current")
@@ -55,6 +56,10 @@ class _MirrorFigures:
             self.state = "failed-over"
         elif any(status.away for status in self.running):
             self.state = "waiting"
+
+    @property
+    def deleted_topics(self) -> frozenset[str]:
+        return self._logs.deleted
 
     def compare(self, source: Cluster) -> None:
         session, known = self._session, known_partitions(self.mirror, self._positions)
@@ -171,17 +176,22 @@ def _summed(rows: Sequence[ListedMirrorTopic]) -> ListedMirrorTopic:
     }
 
 
+def _with_source(rows: Sequence[ListedMirrorTopic]) -> list[ListedMirrorTopic]:
+    return [row for row in rows if row["cause"] != StopCause.SOURCE_DELETED.value]
+
+
 def _by_topic(rows: Sequence[ListedMirrorTopic]) -> list[ListedMirrorTopic]:
     return [_summed(list(same)) for _, same in groupby(rows, lambda row: row["topic"])]
 
 
-def _problems(figures: _MirrorFigures) -> list[str]:
-    name, stage = figures.mirror.name, failover_stage(figures.mirror.control)
+def mirror_problems(control: MirrorControl) -> list[str]:
+    """Of the running instances, or else of the last instance that reported."""
+    stage, running = failover_stage(control), running_statuses(control)
     if stage is not FailoverStage.ACTIVE:
-        incomplete = f"the failover is incomplete: repeat `logctl mirror failover {name}`"
+        incomplete = f"the failover is incomplete: repeat `logctl mirror failover {control.name}`"
         return [] if stage is FailoverStage.COMPLETE else [incomplete]
-    statuses = figures.running or sorted(figures.mirror.control.instances.values(), key=lambda one: one.updated_ms)[-1:]
-    problems = [f"the {status.away} does not answer" for status in figures.running if status.away]
+    statuses = running or sorted(control.instances.values(), key=lambda one: one.updated_ms)[-1:]
+    problems = [f"the {status.away} does not answer" for status in running if status.away]
     problems += ["; ".join(filter(None, (one.problem, one.advice))) for status in statuses for one in status.problems]
     return list(dict.fromkeys(problems))
 
@@ -201,6 +211,7 @@ def list_mirrors(session: Session) -> View:
 
 def _listed(figures: _MirrorFigures) -> ListedMirror:
     (name, definition, control), rows, running = figures.mirror, figures.rows(), figures.running
+    current = _with_source(rows) if figures.state == "running" else []
     return {
         "name": name,
         "source": definition.source,
@@ -210,14 +221,14 @@ def _listed(figures: _MirrorFigures) -> ListedMirror:
         "topics": len({row["topic"] for row in rows}),
         "partitions": len(rows),
         "stopped": sum(row["stopped"] for row in rows),
-        "lag": _combined(sum, (row["lag"] for row in rows)),
-        "behind_ms": _combined(max, (row["behind_ms"] for row in rows)),
+        "lag": _combined(sum, (row["lag"] for row in current)),
+        "behind_ms": _combined(max, (row["behind_ms"] for row in current)),
         "records_per_s": sum(status.records_per_s for status in running) if running else None,
         "bytes_per_s": sum(status.bytes_per_s for status in running) if running else None,
         "reported_ms": max((status.updated_ms for status in control.instances.values()), default=None),
         "failed_over_ms": control.phase.failed_over_ms,
         "reverses": definition.reverses,
-        "problems": _problems(figures),
+        "problems": mirror_problems(control),
     }
 
 
@@ -267,8 +278,10 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
     state = f"runs with {counted(len(figures.running), 'instance')}" if figures.running else "has no running instance"
     if failed_over_ms is not None:
         state = f"failed over at {time_text(failed_over_ms)}"
-    notes = [f"mirror {name} {state}" + (f"; {_loss(_summed(rows), failed_over_ms is not None)}" if rows else "")]
-    notes += [f"mirror {name}: {problem}" for problem in _problems(figures)]
+    present = [row for row in _with_source(rows) if row["topic"] not in figures.deleted_topics]
+    loss = f"; {_loss(_summed(present), failed_over_ms is not None)}" if present else ""
+    notes = [f"mirror {name} {state}{loss}"]
+    notes += [f"mirror {name}: {problem}" for problem in mirror_problems(figures.mirror.control)]
     stopped = [row for row in _by_topic(rows) if row["stopped"]]
     for row in stopped[:_MAX_NOTED_STOPS]:
         notes.append(f"{counted(row['stopped'], 'partition')} of topic {row['topic']} stopped: {row['problem']}")
