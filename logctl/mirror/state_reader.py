@@ -70,7 +70,7 @@ class NewestValues:
                 raise self._unfinished(deadline, patience is not None)
 
     def _unfinished(self, deadline: Deadline, is_held_back: bool) -> DeadlineExceeded:
-        hint = "a transaction is open in the topic; see `logctl transaction list`" if is_held_back else ""
+        hint = "a transaction is open in the topic; see `logctl txn list`" if is_held_back else ""
         return DeadlineExceeded(f"topic {self.topic} was not read to its end {deadline.limit}", hint)
 
     def _absorb(self, answer: Any) -> None:

@@ -108,7 +108,7 @@ FOLDERS = {
         "contexts": "listings",
         "groups": "changes contexts listings records transactions",
         "listings": "",
-        "mirrors": "access changes configs contexts groups listings records schemas topics transactions",
+        "mirrors": "access changes configs contexts groups listings schemas topics",
         "moves": "balance changes configs contexts listings topics",
         "nodes": "balance changes configs contexts groups listings moves topics transactions",
         "playbooks": "catalogue changes configs contexts listings nodes remote sql topics",

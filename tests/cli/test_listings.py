@@ -43,6 +43,7 @@ DERIVED = {
     ".causes": "documents of their own; the rows are the findings",
     ".partitions.lag_rate": "WRITES less READS",
     ".instances": "of stream describe, whose rows are the topics",
+    ".first_difference": "of mirror verify, whose PROBLEM describes it",
     ".changes": "before and after are documents of their own",
 }
 """Fields that CSV does not repeat, and why."""

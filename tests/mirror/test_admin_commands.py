@@ -13,10 +13,12 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from support.command_runner import CommandResult, run_command
 from support.live_groups import dead_member
 from support.mirrors import PATIENCE_S, ClusterPair, MirrorProcess, MirrorSide, cluster_pair
+from support.registry import avro_record, running_registry
 from support.waiting import wait_until
 
 from logctl.admin.mirrors import actions, catch_up
 from logctl.admin.mirrors.backlog import MirrorBacklog, count_backlog
+from logctl.cli.completion.complete import answer
 from logctl.client.deadline import Deadline
 from logctl.errors import Unreachable
 
@@ -103,7 +105,7 @@ def _consumer(side: MirrorSide, group: str) -> Iterator[Consumer]:
 @pytest.fixture
 def case(pair: ClusterPair, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Case:
     """The source has the offsets 3 to 9, so that offsets differ between the clusters. Nothing is copied yet."""
-    for kind in ("config", "state"):
+    for kind in ("config", "state", "cache"):
         monkeypatch.setenv(f"XDG_{kind.upper()}_HOME", str(tmp_path / kind))
     case = Case(pair)
     case.source.create(case.name, 1, {"message.timestamp.type": "LogAppendTime"})
@@ -167,6 +169,7 @@ def test_offsets_are_translated_and_groups_are_listed(case: Case) -> None:
     ahead, unknown = inexact.json["offsets"]
     assert (ahead["is_exact"], unknown["target_offset"]) == (False, None)
     assert "TOPIC:PARTITION=OFFSET" in case.logctl("translate", f"{case.name}:0=-1", code=2).err
+    assert f"{case.name}\t" in answer(["mirror", "groups", "--to", case.target.address, ""])
     case.commit(case.source, 7)
     for words, expected in (((), (7, 4, 2, "move")), (("--source-lost",), (5, 2, 2, "in_sync"))):
         [row] = case.logctl("groups", *words, "-o", "json").json["groups"]
@@ -262,6 +265,21 @@ def test_an_interrupted_failover_is_completed(
         case.logctl("failover", *QUIET, "-y")
     assert case.next_value() == b"v8"
     assert "incomplete" not in case.logctl("status").err
+
+
+def test_a_failover_needs_the_schemas_that_were_registered_last(case: Case) -> None:
+    with running_registry() as old, running_registry() as new:
+        for name, side, registry in (("old", case.source, old), ("new", case.target, new)):
+            added = run_command("context", "add", name, "-b", side.address, "-X", f"schema.registry.url={registry.url}")
+            assert added.code == 0, added.err
+        run = ("mirror", "run", "--from", "old", "--to", "new", *case.options, "--schemas", "--once")
+        failover = ("mirror", "failover", case.name, "--to", "new", *QUIET, "-y")
+        assert run_command(*run).code == 0
+        old.register(f"{case.name}-value", avro_record("a"))
+        assert f"subject {case.name}-value has a schema that is not copied" in run_command(*failover).err
+        assert not case.is_failed_over
+        assert run_command(*run).code == 0
+        assert run_command(*failover).code == 0
 
 
 def test_groups_with_members_or_own_offsets_on_the_target_are_not_moved(case: Case) -> None:

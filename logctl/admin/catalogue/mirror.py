@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 _Mirror = Annotated[str | None, Argument("The name of the mirror. Default: the cluster's only mirror.", "MIRROR")]
 _MirrorOption = Annotated[
-    str | None, Argument("The name of the mirror. Default: the cluster's only mirror.", "NAME", option="--mirror")
+    str | None, Argument("The name of the mirror. Default: the cluster's only mirror.", "MIRROR", option="--mirror")
 ]
 _Source = Annotated[
     str | None,

@@ -185,6 +185,7 @@ class _MirrorVerifier:
 
     def _row(self, place: TopicPartition, counts: ComparisonCounts, lag: int | None, skipped: int = 0) -> VerifiedCopy:
         row: VerifiedCopy = {
+            "name": f"{place[0]}-{place[1]}",
             "mirror": self._mirror.name,
             "topic": place[0],
             "target_topic": self._mirror.definition.target_topic(place[0]),
@@ -239,5 +240,5 @@ def _summed(rows: Sequence[VerifiedCopy]) -> VerifiedCopy:
         total["problem"] = _reasons(total)
     elif total["problem"] is not None:
         total["problem"] = f"partition {total['partition']}: {total['problem']}"
-    total["partition"] = None
+    total["name"], total["partition"] = total["topic"], None
     return total

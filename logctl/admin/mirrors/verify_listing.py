@@ -22,6 +22,7 @@ class ListedDifference(TypedDict):
 
 
 class VerifiedCopy(TypedDict):
+    name: Annotated[str, "the topic, or TOPIC-PARTITION"]
     mirror: str
     topic: Annotated[str, "the name on the source"]
     target_topic: str

@@ -159,8 +159,11 @@ def _target(words: Sequence[str]) -> dict[str, str]:
     target = {field: value for field, value in surroundings.items() if value}
     for index, word in enumerate(words):
         name, equals, value = word.partition("=")
+        value = value if equals else "".join(words[index + 1 : index + 2])
         if name in _CONNECTION:
-            target[_CONNECTION[name]] = value if equals else "".join(words[index + 1 : index + 2])
+            target[_CONNECTION[name]] = value
+        elif name == "--to" and words[0] == "mirror":
+            target = {"bootstrap" if ":" in value else "context": value}
     return target
 
 
@@ -246,6 +249,12 @@ def _queries(session: Any) -> list[str]:
     return sorted({name for query in queries for name in (query.id, query.sink.name)})
 
 
+def _mirrors(session: Any) -> list[str]:
+    from logctl.mirror.names import mirror_names
+
+    return mirror_names(_topics(session))
+
+
 def _plugins(session: Any) -> list[str]:
     from logctl.admin.connectors.plugins import list_plugins
     from logctl.admin.connectors.rest import ConnectApi
@@ -265,6 +274,7 @@ _KINDS: Final = {
     "SUBJECT": _subjects,
     "CONNECTOR": _connectors,
     "QUERY": _queries,
+    "MIRROR": _mirrors,
     "CONNECTOR-PLUGIN": _plugins,
     "CONNECT-LOGGER": _loggers,
     "TOPIC": _topics,
@@ -387,6 +397,7 @@ _HERE: Final = {
     "PLAYBOOK": _playbooks,
     "RUN": _runs,
     "CONTEXT": _contexts,
+    "CLUSTER": _contexts,
     "NODE": _nodes_here,
     "PLAN": _plans,
     "CHECK": _checks,
