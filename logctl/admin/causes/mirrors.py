@@ -6,9 +6,10 @@ Only the target is read: the findings rest on what the instances last reported.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from logctl.admin.causes.evidence import Unexplained, severity_of
+from logctl.admin.causes.evidence import Backlog, Unexplained, severity_of
 from logctl.admin.causes.model import Cause, Kind, Remedy, cause, change_remedy, read_remedy
 from logctl.admin.causes.retention import read_retention
 from logctl.admin.listings.cells import counted
@@ -17,11 +18,12 @@ from logctl.admin.nodes.checks import HealthFinding, Severity
 from logctl.admin.wording import NEEDS_RIGHT, listed
 from logctl.client.deadline import Deadline, now_ms
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, Cancelled, LogctlError
-from logctl.mirror.names import control_topic
+from logctl.errors import AccessDenied, Cancelled, LogctlError, OperationFailed
+from logctl.mirror.names import control_topic, mirror_names
 
 if TYPE_CHECKING:
     from logctl.mirror.control import MirrorControl
+    from logctl.mirror.definition import MirrorDefinition
     from logctl.mirror.instance_status import InstanceStatus
     from logctl.mirror.progress import PartitionStop
 
@@ -143,6 +145,29 @@ def _delay_findings(name: str, delays_ms: Mapping[str, int], retention_ms: Mappi
         hint = "if the delay grows, raise --rate or start another instance of `logctl mirror run`"
         findings.append(_finding(name, sentence + listed(late), hint, Severity.INFO))
     return findings
+
+
+def without_mirrored_groups(
+    cluster: Cluster, topics: Iterable[str], backlogs: Sequence[Backlog], deadline: Deadline
+) -> Sequence[Backlog]:
+    """Until the failover a mirrored group has no members on the target, and that is no fault. A remedy that resets
+    its offsets would keep the mirror from moving the group."""
+    from logctl.mirror.control import read_control
+
+    for name in mirror_names(topics) if any(not backlog.members for backlog in backlogs) else ():
+        with suppress(AccessDenied, OperationFailed):
+            control = read_control(cluster, name, deadline)
+            if (definition := control.definition) is not None and not control.phase.is_failed_over:
+                copies = {definition.target_topic(topic) for topic, _ in control.partitions}
+                backlogs = [backlog for backlog in backlogs if not _is_mirrored(backlog, definition, copies)]
+    return backlogs
+
+
+def _is_mirrored(backlog: Backlog, definition: MirrorDefinition, copies: set[str]) -> bool:
+    from logctl.mirror.group_rules import is_followed
+
+    reads_copies = all(entry.topic in copies for entry, _ in backlog.partitions)
+    return not backlog.members and reads_copies and is_followed(definition, backlog.group)
 
 
 def mirror_causes(unexplained: Unexplained) -> Iterator[Cause]:

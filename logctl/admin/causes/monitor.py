@@ -12,6 +12,7 @@ from logctl.admin.causes.brokers import down_brokers
 from logctl.admin.causes.diagnosis import causes_of
 from logctl.admin.causes.evidence import Backlog, Evidence, RetentionRules
 from logctl.admin.causes.growth import GrowthMeter
+from logctl.admin.causes.mirrors import without_mirrored_groups
 from logctl.admin.causes.model import Cause
 from logctl.admin.causes.producer_quota import QuotaReader
 from logctl.admin.causes.retention import read_retention, with_timing
@@ -84,7 +85,8 @@ class CauseMonitor:
         if down_brokers(view) & view.brokers.keys():
             return
         with suppress(LogctlError), self._reuse.reading("lag", view.taken_s, _LAG_REUSE):
-            self._backlogs = self._reader.read(cluster, deadline)
+            backlogs = self._reader.read(cluster, deadline)
+            self._backlogs = without_mirrored_groups(cluster, view.topics, backlogs, deadline)
             topics = {entry.topic for backlog in self._backlogs for entry, _ in backlog.partitions}
             self._retention = read_retention(cluster, topics, deadline)
 
