@@ -54,6 +54,13 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     ),
     "sql": ViewEntry("sql", (), "Query the records of topics with SQL.", "a statement"),
     "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
+    "mirrors": ViewEntry("mirrors", (), "Mirrors that copy to this cluster, with state, delay and stopped partitions."),
+    "mirror-partitions": ViewEntry(
+        "mirror_partitions", (), "The partitions of a mirror, with the causes of stops.", "mirror", {"": "mirrors"}
+    ),
+    "mirror-groups": ViewEntry(
+        "mirror_groups", (), "The groups of a mirror, with their offsets on both clusters.", "mirror", {"": "mirrors"}
+    ),
     "configs": ViewEntry(
         "configs",
         ("cfg",),

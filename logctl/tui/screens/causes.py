@@ -23,6 +23,7 @@ _MARKS: Final = {"critical": ("●", ALERT), "warning": ("▲", WARNING), "info"
 _VIEWS_OF_COMMANDS: Final = {
     "logdir list": "logdirs", "reassign status": "reassignments", "partition list": "partitions", "group lag": "groups",
     "txn list": "transactions", "txn describe": "transactions", "txn find-hanging": "transactions",
+    "mirror list": "mirrors", "mirror status": "mirrors",
 }  # fmt: skip
 _EFFECTS_SHOWN: Final = 200
 
