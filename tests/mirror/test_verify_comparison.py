@@ -9,7 +9,7 @@ import pytest
 
 from logctl.admin.mirrors import verify_keys
 from logctl.admin.mirrors.verify_comparison import MappedSpan, compare_partition
-from logctl.admin.mirrors.verify_logs import EmptyUntil, LogCursor, LogStart, StoredBatch
+from logctl.admin.mirrors.verify_logs import ComparedBatch, EmptyUntil, LogCursor, LogStart
 from logctl.client.consumer import UnreadableBatch
 from logctl.mirror.progress import OffsetRun
 from logctl.wire.records import NewRecord, build_batch, read_header
@@ -38,7 +38,7 @@ class MemoryLog:
             if kind != GAP and offsets[-1] >= max(start, self.first) and offsets[0] < end:
                 records = [NewRecord(None, None)] * len(entries) if kind == MARKER else entries
                 batch = memoryview(build_batch(records, base_offset=offsets[0], **self.options))
-                yield StoredBatch(batch, read_header(batch), kind != MARKER)
+                yield ComparedBatch(batch, read_header(batch), kind != MARKER)
         yield EmptyUntil(end)
 
     def compact(self, until, drops_tombstones_until=0):
@@ -158,7 +158,7 @@ def test_a_damaged_batch_is_not_compared():
     batch = build_batch([record("a1")])
     batch[-2] ^= 1
     with pytest.raises(UnreadableBatch, match=r"partition 0 of orders, offset 0: .* checksum"):
-        LogCursor(iter([StoredBatch(memoryview(batch), read_header(batch), True)]), 0, 1, "partition 0 of orders")
+        LogCursor(iter([ComparedBatch(memoryview(batch), read_header(batch), True)]), 0, 1, "partition 0 of orders")
 
 
 def random_records(dice, keys):

@@ -13,6 +13,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.listing import ReadOutcome, View
 from logctl.admin.mirrors.finding import FoundMirror, find_mirror, open_source
+from logctl.admin.mirrors.partition_progress import known_partitions
 from logctl.admin.mirrors.verify_comparison import ComparisonCounts, compare_partition
 from logctl.admin.mirrors.verify_fetching import FetchedLog
 from logctl.admin.mirrors.verify_listing import VERIFIED_COPIES, CopyVerdict, VerifiedCopy, not_compared
@@ -45,7 +46,7 @@ def verify_mirror(
 
 def _partitions(source: Session, mirror: FoundMirror, maps: CopyMaps, patterns: Sequence[str]) -> list[TopicPartition]:
     """With the partitions that the mirror should copy, but has not begun. Raises for a pattern without a match."""
-    found = {*maps.partitions(), *mirror.control.partitions}
+    found = known_partitions(mirror, maps.positions())
     if not mirror.control.phase.is_failed_over:
         for topic in source.cluster.refresh(source.deadline, None).topics:
             if not topic.is_internal and is_selected(mirror.definition, topic.name):

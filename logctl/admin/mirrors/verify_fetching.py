@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from logctl.admin.mirrors.verify_logs import EmptyUntil, LogCursor, LogEvent, LogStart, StoredBatch
+from logctl.admin.mirrors.verify_logs import ComparedBatch, EmptyUntil, LogCursor, LogEvent, LogStart
 from logctl.client.aborted import batches_read
 from logctl.client.consumer import ConsumeOptions, Consumer, _Cursor, _header, _Portion, _unreadable
 from logctl.client.deadline import Backoff, Deadline
@@ -90,7 +90,7 @@ class _LogFetcher(Consumer):
     def _walk(self, cursor: _Cursor, answer: Any) -> list[memoryview]:
         try:
             for batch, header, is_data in batches_read(answer, _header):
-                self._fetched.append(StoredBatch(batch, header, is_data))
+                self._fetched.append(ComparedBatch(batch, header, is_data))
                 cursor.offset = max(cursor.offset, header.last_offset + 1)
                 if cursor.finished:
                     break

@@ -13,7 +13,7 @@ NO_MORE: Final = 1 << 63
 """The offset of a cursor that has passed its last record."""
 
 
-class StoredBatch(NamedTuple):
+class ComparedBatch(NamedTuple):
     """`is_data`: neither a marker nor aborted."""
 
     batch: memoryview
@@ -33,7 +33,7 @@ class EmptyUntil(NamedTuple):
     offset: int
 
 
-LogEvent = StoredBatch | LogStart | EmptyUntil
+LogEvent = ComparedBatch | LogStart | EmptyUntil
 
 
 class ComparedLog(Protocol):
@@ -53,7 +53,7 @@ class LogCursor:
         self._events = events
         self._start, self._end, self._place = start, end, place
         self._expected = start
-        self._whole: StoredBatch | None = None
+        self._whole: ComparedBatch | None = None
         """The next batch, while no record of it is decoded."""
         self._decoded: Iterator[Record] = iter(())
         self._head: Record | None = None
@@ -120,7 +120,7 @@ class LogCursor:
         if offset > self._expected:
             self._gaps_end = self._expected = offset
 
-    def _enter(self, stored: StoredBatch) -> bool:
+    def _enter(self, stored: ComparedBatch) -> bool:
         """Returns whether the batch has a record for this cursor."""
         header = stored.header
         is_dense = header.count == header.last_offset_delta + 1
@@ -141,7 +141,7 @@ class LogCursor:
             self.offset = self._head.offset
         return self._head is not None
 
-    def _decode(self, stored: StoredBatch) -> Iterator[Record]:
+    def _decode(self, stored: ComparedBatch) -> Iterator[Record]:
         start, end = max(self._start, self.first_offset), self._end
         lowest = stored.header.base_offset
         try:

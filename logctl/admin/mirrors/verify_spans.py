@@ -38,8 +38,8 @@ class CopyMaps:
                 self._forward.refresh(deadline)
                 self._is_forward_a_way_back = forward.reverses is not None
 
-    def partitions(self) -> Iterable[TopicPartition]:
-        return self._own.positions().keys()
+    def positions(self) -> dict[TopicPartition, CopyPosition]:
+        return self._own.positions()
 
     def of(self, partition: TopicPartition) -> MappedCopy | None:
         """None if nothing has been copied."""
