@@ -18,11 +18,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from functools import cached_property
 from types import MappingProxyType
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from logctl.client.consumer import ConsumeOptions, Consumer, Delivered
 from logctl.client.coordinators import Coordinators, GroupResult
-from logctl.client.deadline import Deadline, now_ms
+from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import END, TopicPartition, by_topic, ranges
 from logctl.client.producer import ProduceOptions, Producer
 from logctl.client.routing import Cluster, refusal
@@ -38,6 +38,7 @@ from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
 _FENCE_TIMEOUT_MS: Final = 10_000
+_METADATA_LAG_S: Final = 3.0
 _STATE_TOPIC_CONFIGS: Final = {"segment.bytes": str(16 << 20), "segment.ms": "600000", "max.message.bytes": "1048588"}
 """Small segments are compacted soon, so that the topics load quickly."""
 
@@ -125,7 +126,7 @@ class ControlReader:
     def read(self, deadline: Deadline) -> MirrorControl:
         """Read to the present end. The result is the same object while nothing has changed, and has no records if the
         topic does not exist. Raises RecordsLost if a topic that was read is gone, and the cluster's errors."""
-        [found] = self._cluster.refresh(deadline, (self._topic,)).topics
+        found = self._metadata(deadline)
         is_missing = found.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION
         if found.error_code and not is_missing:
             raise refusal(f"topic {self._topic}", found.error_code)
@@ -140,6 +141,15 @@ class ControlReader:
         if end > max(first, self._position):
             self._fetch(max(first, self._position), deadline)
         return self.control
+
+    def _metadata(self, deadline: Deadline) -> Any:
+        """A broker whose metadata lags may deny a topic that was read before."""
+        patience, backoff = deadline.at_most(_METADATA_LAG_S), Backoff()
+        while True:
+            [found] = self._cluster.refresh(deadline, (self._topic,)).topics
+            if self._topic_id is None or found.error_code != errors.UNKNOWN_TOPIC_OR_PARTITION or patience.expired:
+                return found
+            backoff.pause(patience)
 
     def _fetch(self, start: int, deadline: Deadline) -> None:
         def check_cancelled() -> None:
@@ -231,11 +241,14 @@ def create_state_topics(cluster: Cluster, name: str, deadline: Deadline) -> None
             check_table(cluster, topic, None, deadline)
 
 
-def fence_slots(cluster: Cluster, name: str, deadline: Deadline) -> None:
-    """End the open transaction of every slot that was ever used, and refuse its writer from now on."""
-    for slot in sorted(read_control(cluster, name, deadline).slots):
+def fence_slots(cluster: Cluster, name: str, deadline: Deadline) -> MirrorControl:
+    """End the open transaction of every slot that was ever used, and refuse its writer from now on. Returns the
+    records that named the slots."""
+    control = read_control(cluster, name, deadline)
+    for slot in sorted(control.slots):
         requests = TransactionRequests(cluster, names.transactional_id(name, slot))
         requests.init_producer_id(_FENCE_TIMEOUT_MS, NO_IDENTITY, deadline)
+    return control
 
 
 def running_instances(cluster: Cluster, name: str, deadline: Deadline) -> list[str]:

@@ -7,13 +7,12 @@ from contextlib import contextmanager
 
 import pytest
 from support.command_runner import run_command
+from support.committed import Committed
 from support.mirrors import PATIENCE_S, MirrorProcess, cluster_pair
 from support.services import logctl, states
 from support.waiting import wait_until
 
-from logctl.client.coordinators import Coordinators
 from logctl.client.deadline import Deadline
-from logctl.client.group_member import ConsumerMembership, GroupMember
 from logctl.mirror.control import ControlWriter, MirrorPhase, fence_slots, running_instances
 from logctl.mirror.progress import StopCause
 
@@ -74,25 +73,20 @@ def steady_writes(pair, topic):
         writer.join()
 
 
-def commit(side, group, offsets):
-    with side.cluster() as cluster:
-        member = GroupMember(Coordinators(cluster), group, ConsumerMembership(list, None, None, None))
-        member.commit(offsets, Deadline(PATIENCE_S))
-
-
 def test_a_single_pass_copies_to_the_ends_moves_groups_and_continues_later(pair):
     pair.source.create("pass", 3)
     pair.source.create("pass-empty")
     pair.source.fill("pass", 30, 0)
     pair.source.admin.delete_before("pass", 0, 10)
-    commit(pair.source, "readers", {("pass", 0): 25})
+    Committed(pair.source.address, "readers").put("pass", {0: 25})
     planned = run_command(*pair.run_words(*only("pass"), "--dry-run"))
     assert (planned.code, "groups: readers" in planned.out) == (0, True), planned.err
     assert not [topic for topic in pair.target.topics() if "pass" in topic]
     first = pair.run_once(*only("pass"))
     assert "copied 20 records" in first.out
     assert "4 of 4 partitions in 2 topics" in first.out
-    assert pair.target.logctl("group", "describe", "readers", "-o", "json").out.count('"committed": 15') == 1
+    assert "for 1 of 1 group" in first.out
+    assert Committed(pair.target.address, "readers").look() == {0: 15}
     pair.source.fill("pass", 7, first=30)
     assert "copied 7 records" in pair.run_once(*only("pass")).out
     pair.assert_equal("pass")

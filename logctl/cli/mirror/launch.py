@@ -17,6 +17,7 @@ from logctl.admin.contexts.target import named_cluster
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import size_text
+from logctl.admin.wording import listed
 from logctl.cli.mirror.run_options import durations_s, rate_bytes_per_s, requested_definition
 from logctl.cli.service.run_command import PreparedService, ServiceCall, ServiceLaunch
 from logctl.cli.shell import output
@@ -24,6 +25,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import Declined, OperationFailed, PartialFailure, UsageError
 from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.group_rules import GroupVerdict
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.services.mirror.settings import MirrorSettings, MirrorSource, MirrorTiming
 
@@ -34,6 +36,11 @@ if TYPE_CHECKING:
 
 _REGISTRY_TIMEOUT_S: Final = 15.0
 _SHOWN_FAILURES: Final = 50
+_NOT_MOVED: Final = {
+    GroupVerdict.ACTIVE_ON_TARGET: "they have members on the target",
+    GroupVerdict.FOREIGN_OFFSET: "the target has offsets that the mirror did not write",
+    GroupVerdict.NOT_TRANSLATED: "some of their offsets have no translation",
+}
 
 
 def prepare_mirror(
@@ -147,9 +154,10 @@ def _summarize(mirror: str, result: PassResult) -> None:
 
     done = result.partitions - len(result.stops)
     output.write(
-        f"mirror {mirror} copied {counted(result.records, 'record')} ({size_text(result.size_bytes)}); {done} of "
+        f"mirror {mirror} copied {counted(result.records, 'record')} ({size_text(result.size_bytes)}); {done:,} of "
         f"{counted(result.partitions, 'partition')} in {counted(result.topics, 'topic')} reached the source's end\n"
     )
+    _summarize_groups(result)
     failures = stop_sentences(result.stops)
     failures += ["; ".join(filter(None, (problem, advice))) for _, problem, advice in result.problems]
     for sentence in failures[:_SHOWN_FAILURES]:
@@ -160,3 +168,12 @@ def _summarize(mirror: str, result: PassResult) -> None:
         counts = {"stopped partition": len(result.stops), "other problem": len(result.problems)}
         found = " and ".join(counted(count, noun) for noun, count in counts.items() if count)
         raise OperationFailed(f"mirror {mirror} is incomplete: {found}", f"see `logctl mirror status {mirror}`")
+
+
+def _summarize_groups(result: PassResult) -> None:
+    if result.groups and not any(problem.area == "groups" for problem in result.problems):
+        moved = sum(verdicts.isdisjoint(_NOT_MOVED) for verdicts in result.groups.values())
+        output.write(f"translated offsets are on the target for {moved:,} of {counted(len(result.groups), 'group')}\n")
+    for verdict, reason in _NOT_MOVED.items():
+        if groups := [group for group, verdicts in result.groups.items() if verdict in verdicts]:
+            output.warn(neutral(f"groups were not moved, because {reason}: {listed(groups, 10)}"))

@@ -12,6 +12,7 @@ from logctl.client.routing import Cluster
 from logctl.errors import Declined, LogctlError
 from logctl.mirror.control import ControlWriter
 from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.group_rules import GroupVerdict
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.services.mirror.group_follower import GroupFollower
 from logctl.services.mirror.shared_control import PublishedTopic, PublishedTopics, SharedControl
@@ -114,3 +115,10 @@ class GroupMover:
         if self._follower is None or self._follower[0] != definition:
             self._follower = definition, GroupFollower(*self._clusters, definition, self._may_move)
         return self._follower[1].run_once(deadline)
+
+    def verdicts(self) -> dict[str, set[GroupVerdict]]:
+        """Of the last round, by group."""
+        found: dict[str, set[GroupVerdict]] = {}
+        for translation in self._follower[1].plan.translations if self._follower else ():
+            found.setdefault(translation.group, set()).add(translation.verdict)
+        return found

@@ -13,6 +13,7 @@ import json
 import os
 import re
 import socket
+import time
 import zlib
 from collections.abc import Callable, Iterable
 from contextlib import suppress
@@ -93,7 +94,7 @@ def _heartbeat(coordinators: Coordinators, group: str, assignment: SlotAssignmen
 
 
 class MirrorMembership:
-    """`run` has a thread of its own; any thread may read `assignment`, `instance` and `error`.
+    """`run` has a thread of its own; any thread may use the rest.
 
     `on_change` is called after each change of the assignment. With None, it may block while the instance commits."""
 
@@ -107,6 +108,12 @@ class MirrorMembership:
         self._session_timeout_s = session_timeout_s
         self._on_change = on_change
         self._member_id = ""
+        self._session_end_s = 0.0
+
+    def is_leader(self) -> bool:
+        """False also when the session may have expired, because another instance may lead by now."""
+        assignment = self.assignment
+        return assignment is not None and assignment.is_leader and time.monotonic() < self._session_end_s
 
     def run(self, cluster: Cluster, lifetime: Deadline) -> None:
         """Leaves the group when `lifetime` is cancelled. While the coordinator is away, the assignment stays."""
@@ -125,11 +132,14 @@ class MirrorMembership:
             ask_coordinator(coordinators, self._group, request, Deadline(_LEAVE_S), _NOT_CURRENT)
 
     def _turn(self, coordinators: Coordinators, lifetime: Deadline) -> None:
+        session_end_s = time.monotonic() + self._session_timeout_s
         if self.assignment is None:
             code = self._join(coordinators, lifetime)
         elif code := _heartbeat(coordinators, self._group, self.assignment, Deadline(_REQUEST_S, whole=lifetime)):
             self.assignment = None
             self._on_change()
+        if not code:
+            self._session_end_s = session_end_s
         if code == errors.FENCED_INSTANCE_ID:  # another process has a copy of the service's folder
             self.instance = instance_id(self._folder, is_taken=True)
         if code in (errors.FENCED_INSTANCE_ID, errors.UNKNOWN_MEMBER_ID):
@@ -166,7 +176,8 @@ class MirrorMembership:
 
     def _assign(self, cluster: Cluster, members: Iterable[Any], deadline: Deadline) -> list[SyncGroupRequestAssignment]:
         ordered = sorted((member.group_instance_id or member.member_id, member.member_id) for member in members)
-        fence_slots(cluster, self._mirror, deadline)
+        if fence_slots(cluster, self._mirror, deadline).definition is None:
+            raise OperationFailed(f"the target does not show the state of mirror {self._mirror} yet")
         ControlWriter(cluster, self._mirror).write_slots(range(min(len(ordered), MAX_SLOTS)), deadline)
         instances = [instance for instance, _ in ordered]
         return [

@@ -9,6 +9,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
 from logctl.mirror.definition import MirroredTopic
+from logctl.mirror.group_rules import GroupVerdict
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.mirror.positions import read_positions
 from logctl.mirror.progress import PartitionStop
@@ -20,12 +21,13 @@ _POSITIONS_INTERVAL_S: Final = 0.5
 
 
 class PassResult(NamedTuple):
-    """`records` and `size_bytes` were copied by this instance."""
+    """`records` and `size_bytes` were copied by this instance. `groups`: the verdicts on each group's partitions."""
 
     topics: int
     partitions: int
     records: int
     size_bytes: int
+    groups: Mapping[str, set[GroupVerdict]]
     stops: Mapping[TopicPartition, PartitionStop]
     problems: list[MirrorProblem]
 

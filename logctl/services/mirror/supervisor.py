@@ -109,9 +109,9 @@ class MirrorSupervisor:
         source, target = self._clusters()
         follower = TopicFollower(source, target, mirror, settings.schemas.copy, partial(service.log, "topics"))
         publisher = TopicPublisher(source, target, follower, shared)
-        mover = GroupMover(*self._clusters(), self._may_move)
+        self._mover = GroupMover(*self._clusters(), self._may_move)
         self._topics = LeaderTask("topics", publisher.publish, timing.topic_interval_s, shared)
-        self._groups = LeaderTask("groups", mover.move, timing.group_interval_s, shared)
+        self._groups = LeaderTask("groups", self._mover.move, timing.group_interval_s, shared)
         self._assignment: SlotAssignment | None = None
         """The last assignment, which the status describes also during a rebalance."""
         self._is_finishing = False
@@ -134,6 +134,7 @@ class MirrorSupervisor:
     def start(self) -> None:
         """Every instance checks the topics once, so that it never copies from the list of an earlier run."""
         self._patiently(self._define)
+        self._patiently(self._require_definition)
         self._patiently(lambda: self._topics.run_round(self._lifetime))
         self._service.log("start", f"Mirror {self._mirror} copies from {self._definition.source}")
 
@@ -172,12 +173,17 @@ class MirrorSupervisor:
         if self._definition.reverses is not None:
             self._service.log("definition", f"This mirror continues where mirror {self._definition.reverses} ended")
 
+    def _require_definition(self) -> None:
+        """The broker that this connection asks may not have the new topics in its metadata yet."""
+        if self._shared.control.definition is None:
+            raise OperationFailed(f"the target does not show the state of mirror {self._mirror} yet")
+
     def _start_threads(self) -> None:
         group, checks = self._clusters()[1], self._clusters()[1]
         self._start_thread("membership", lambda: self._membership.run(group, self._candidacy))
         self._start_thread("copy", lambda: self._worker.run(checks, self._work))
-        self._start_thread("topics", lambda: self._topics.run(self._is_leader, self._work))
-        self._start_thread("groups", lambda: self._groups.run(self._is_leader, self._work))
+        self._start_thread("topics", lambda: self._topics.run(self._membership.is_leader, self._work))
+        self._start_thread("groups", lambda: self._groups.run(self._membership.is_leader, self._work))
 
     def _start_thread(self, name: str, work: Callable[[], None]) -> None:
         def run() -> None:
@@ -230,8 +236,8 @@ class MirrorSupervisor:
         published, copied = self._shared.published, self._worker.progress()
         partitions = len(published.copied()) + len(published.stopped())
         problems = [*self._topics.problems, *self._groups.problems]
-        topics = len(published.topics)
-        return PassResult(topics, partitions, copied.records, copied.size_bytes, progress.stops, problems)
+        topics, groups = len(published.topics), self._mover.verdicts()
+        return PassResult(topics, partitions, copied.records, copied.size_bytes, groups, progress.stops, problems)
 
     def _wait_for_pass(self, single: SinglePass) -> PassProgress:
         turn_due, log_due = Deadline(0), Deadline(_PASS_LOG_INTERVAL_S)
@@ -271,7 +277,8 @@ class MirrorSupervisor:
             self._error = None
         except LogctlError as error:
             if isinstance(error, RecordsLost):
-                raise
+                hint = f"remove the rest of the mirror's state with `logctl mirror delete {self._mirror}`"
+                raise OperationFailed(error.message, hint) from None
             self._error, self._status_due = error, Deadline(_RETRY_S)
         if self._lifetime.cancelled:
             return
@@ -302,13 +309,9 @@ class MirrorSupervisor:
             self._service.log("group", f"Instance {assignment.instance} {role}; the instances are {members}")
         self._changed.set()
 
-    def _is_leader(self) -> bool:
-        assignment = self._membership.assignment
-        return assignment is not None and assignment.is_leader
-
     def _may_move(self) -> bool:
         """A single pass moves the groups at its end, also beside another leader."""
-        return self._is_finishing or self._is_leader()
+        return self._is_finishing or self._membership.is_leader()
 
     def _has_started(self) -> bool:
         assignment = self._membership.assignment
