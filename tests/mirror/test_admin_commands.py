@@ -282,6 +282,23 @@ def test_a_failover_needs_the_schemas_that_were_registered_last(case: Case) -> N
         assert run_command(*failover).code == 0
 
 
+def test_a_setting_that_changed_since_the_plan_is_not_lost(
+    case: Case, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    limit, plan_file = "message.timestamp.before.max.ms", tmp_path / "plan.json"
+    case.copy()
+    case.source.admin.change("topic", case.name, {limit: "86400000"})
+    preview = case.logctl("failover", *QUIET, "--dry-run", "-o", "json")
+    assert f"has not followed the latest changes of topic {case.name}" in preview.err
+    plan_file.write_text(preview.out)
+    case.copy()
+    with monkeypatch.context() as patched:
+        patched.setattr(actions, "_PROPAGATION_S", 0)
+        assert "not applied yet" in case.logctl("failover", "--plan", str(plan_file), "-y", code=4).err
+    case.logctl("failover", "-y")
+    assert case.target.admin.value("topic", case.name, limit) == "86400000"
+
+
 def test_groups_with_members_or_own_offsets_on_the_target_are_not_moved(case: Case) -> None:
     active, own = f"{case.name}-active", f"{case.name}-own"
     case.copy()

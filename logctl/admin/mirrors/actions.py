@@ -12,6 +12,7 @@ from logctl.admin.mirrors.delete import delete_mirror
 from logctl.admin.mirrors.failover import refuse_groups, source_for_failover
 from logctl.admin.mirrors.finding import FoundMirror, read_mirror
 from logctl.admin.mirrors.groups import by_group, group_exceptions, group_loss, is_movable
+from logctl.admin.mirrors.held_back import held_back_plans
 from logctl.admin.mirrors.partition_progress import partition_label, running_statuses
 from logctl.admin.mirrors.resume import accept_stops
 from logctl.admin.mirrors.states import FailoverStage, failover_resource, failover_stage, group_resource, write_stage
@@ -25,6 +26,7 @@ from logctl.mirror.group_sync import GroupTranslation, commit_groups, plan_group
 from logctl.mirror.names import check_mirror_name
 
 _INSTANCE_EXIT_S: Final = 5.0
+_PROPAGATION_S: Final = 10.0
 _REPEAT: Final = "repeat `logctl mirror failover`"
 
 
@@ -162,7 +164,12 @@ def _complete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     name = arguments["mirror"]
     if dry:
         return {}
-    _stopped_mirror(cluster, name, deadline)
+    definition = _stopped_mirror(cluster, name, deadline).definition
+    patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff()
+    while held_back_plans(cluster, definition, deadline):  # the mirror may have found a topic since the preview
+        if patience.expired:
+            raise OperationFailed(f"mirror {name} has held back settings or ACLs that are not applied yet", _REPEAT)
+        backoff.pause(patience)
     write_stage(cluster, name, FailoverStage.COMPLETE, deadline)
     outcomes = ExplainedOutcomes([failover_resource(name)])
     outcomes.sentences[failover_resource(name)] = f"mirror {name} has failed over: start the clients on the target"

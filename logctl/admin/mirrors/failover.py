@@ -9,17 +9,15 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from logctl.admin.access.acl_rules import Rule, word_of
-from logctl.admin.access.acls import Grant
-from logctl.admin.changes.operation import Change, Operation, Plan, Risk, Step
-from logctl.admin.changes.snapshot import Wants, observe
-from logctl.admin.configs.changes import ChangeSettings
+from logctl.admin.changes.operation import Change, Plan, Risk, Step
+from logctl.admin.changes.snapshot import Wants
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import time_text
 from logctl.admin.mirrors.catch_up import CatchUp, FailoverRefused
 from logctl.admin.mirrors.finding import FoundMirror, find_mirror, source_cluster
 from logctl.admin.mirrors.groups import by_group, group_exceptions, group_loss, is_movable
+from logctl.admin.mirrors.held_back import held_back_plans, wait_for_last_changes
 from logctl.admin.mirrors.partition_progress import running_statuses
 from logctl.admin.mirrors.states import (
     FailoverStage,
@@ -32,16 +30,12 @@ from logctl.admin.mirrors.states import (
 from logctl.admin.mirrors.status import mirror_problems, reported_loss
 from logctl.admin.topics.changes import merged
 from logctl.admin.wording import listed
-from logctl.client.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.durations import parse_duration_s
 from logctl.errors import DeadlineExceeded, Unreachable, UsageError
-from logctl.mirror.acls import held_back_acls
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_sync import GroupsPlan, plan_groups
-from logctl.mirror.topic_plan import held_back_settings
-from logctl.wire.access_control import AccessControlEntry
 
 _QUIET_PERIOD: Final = "2s"
 
@@ -75,13 +69,12 @@ class FailOverMirror(NamedTuple):
         if source is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups)
             warnings += CatchUp(source, target, mirror).check(deadline).warnings
-            warnings += mirror_problems(mirror.control)
+            warnings += [*mirror_problems(mirror.control), *wait_for_last_changes(session, source, mirror.definition)]
         stops = () if stage is FailoverStage.STOPPED else (self._stop_step(arguments),)
         plans = [
             Plan("", steps=stops, warnings=tuple(warnings)),
             _groups_plan(mirror, groups, arguments),
-            *_settings_plans(target, mirror.definition, deadline),
-            *_acl_plans(target, mirror.definition, deadline),
+            *held_back_plans(target, mirror.definition, deadline),
             _completion_plan(name, stage),
         ]
         return PlannedMirrorChange(_joined(title, plans))
@@ -165,51 +158,3 @@ def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: Mapping[str
     warnings = tuple(sentence for group, found in pending.items() for sentence in group_exceptions(group, found))
     changes = tuple(Change(resource, None, {}) for resource in resources)
     return Plan("", changes, (step,), warnings=warnings, wants=Wants(looks=resources))
-
-
-def _planned(target: Cluster, operations: Sequence[Operation], deadline: Deadline) -> list[Plan]:
-    if not operations:
-        return []
-    snapshot = observe(target, merged([operation.wants() for operation in operations]), deadline)
-    return [plan for operation in operations if (plan := operation.plan(snapshot)).steps]
-
-
-def _settings_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
-    """One step for all topics that get the same settings."""
-    alike: dict[tuple[tuple[str, str], ...], list[Entity]] = {}
-    for topic, settings in held_back_settings(target, definition, deadline).items():
-        alike.setdefault(tuple(sorted(settings.items())), []).append(Entity("topic", topic))
-    operations = [ChangeSettings(first, dict(settings), tuple(more)) for settings, (first, *more) in alike.items()]
-    return [
-        plan._replace(steps=(plan.steps[0]._replace(sentence=_settings_sentence(plan)),))
-        for plan in _planned(target, operations, deadline)
-    ]
-
-
-def _settings_sentence(plan: Plan) -> str:
-    topics = [change.resource.name for change in plan.changes]
-    return f"apply the held-back settings of {'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
-
-
-def _acl_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
-    """The step of the ALLOW rules is also about the DENY rules, so it is skipped if one of those fails."""
-    rules = [_rule(entry) for entry in held_back_acls(target, definition, deadline)]
-    parts = [tuple(rule for rule in rules if rule.permission == permission) for permission in ("deny", "allow")]
-    plans = _planned(target, [Grant(part) for part in parts if part], deadline)
-    if len(plans) == 2:
-        [deny], [allow] = plans[0].steps, plans[1].steps
-        plans[1] = plans[1]._replace(steps=(allow._replace(about=(*allow.about, *deny.about)),))
-    return plans
-
-
-def _rule(entry: AccessControlEntry) -> Rule:
-    resource_type, resource_name, pattern_type, principal, host, operation, permission = entry
-    return Rule(
-        principal,
-        host,
-        word_of("resource type", resource_type),
-        resource_name,
-        word_of("pattern type", pattern_type),
-        word_of("operation", operation),
-        word_of("permission", permission),
-    )
