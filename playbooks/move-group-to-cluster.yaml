@@ -5,8 +5,8 @@ description: |
   Run against the new cluster. Offsets differ there, so the group starts at the time of its oldest unread record. Once
   the group is stopped, `logctl group lag GROUP` on the old cluster shows in TIME-LAG how long ago that was; where
   nothing is unread, take a time shortly before it was stopped. No record is skipped if the copies have the timestamps
-  of the originals; some are read again. A group whose offsets MirrorMaker translates (sync.group.offsets.enabled) does
-  not need this playbook.
+  of the originals; some are read again. A group whose offsets are translated by `logctl mirror`, or by MirrorMaker with
+  sync.group.offsets.enabled, does not need this playbook.
 parameters:
   group: {type: group, description: The consumer group.}
   read: {type: list, description: "Comma-separated topics that the group reads, by their names in the new cluster."}

@@ -1,0 +1,36 @@
+name: fail-back
+description: |
+  Return the applications to the cluster that they left in a failover.
+
+  Run against the original cluster, while `logctl mirror run` runs with --from and --to exchanged. That mirror copies
+  only the records that were written after the failover. If the original cluster was lost, it may hold records that never
+  reached the other cluster, and their partitions stop: `logctl mirror resume` keeps those records and continues.
+parameters:
+  mirror: {type: text, description: "The name of the mirror that copies back, as in `logctl mirror list`."}
+  max_lag:
+    type: integer
+    description: Ask to stop the applications when the mirror is at most this many offsets behind.
+    default: 10000
+    check: value >= 0
+steps:
+  - name: mirror ${mirror} copies back to this cluster
+    check: mirrors.exists(m, m.name == mirror && m.reverses != null && m.state in ['running', 'failed-over'])
+    otherwise: >-
+      no running mirror ${mirror} reverses a failover from this cluster; start `logctl mirror run` with --from and --to
+      exchanged
+  - name: no partition has stopped
+    check: mirrors.all(m, m.name != mirror || m.stopped == 0)
+    otherwise: >-
+      some partitions are not being copied, for example because this cluster has records that were lost in the
+      failover; `logctl mirror status ${mirror}` shows the cause and the remedy
+  - name: the mirror is at most ${max_lag} offsets behind
+    until: mirrors.exists(m, m.name == mirror && (m.state == 'failed-over' || (m.lag != null && m.lag <= max_lag)))
+    deadline: 24h
+    otherwise: mirror ${mirror} has not caught up; see `logctl mirror status ${mirror}`
+  - approve: Are all producers and consumers of the mirrored topics stopped on the other cluster?
+  - name: copy the last records, stop the mirror and move the groups
+    change: mirror failover
+    with: {mirror: "${mirror}"}
+  - tell: >-
+      start the applications with the addresses of this cluster; to protect it again, delete the first mirror on the
+      other cluster with `logctl mirror delete`, and start `logctl mirror run` in the first direction

@@ -1,0 +1,23 @@
+name: fail-over-to-mirror
+description: |
+  Continue on a mirror's target after its source cluster was lost.
+
+  Run against the target; the source is not contacted. Records that the mirror has not copied are given up, and groups
+  read again what they consumed after the mirror last saw their offsets. If the source still works, use the playbook
+  `migrate-cluster`, which loses nothing.
+parameters:
+  mirror: {type: text, description: "The name of the mirror, as in `logctl mirror list`."}
+steps:
+  - name: mirror ${mirror} copies to this cluster
+    check: mirrors.exists(m, m.name == mirror)
+    otherwise: this cluster is not the target of a mirror ${mirror}; see `logctl mirror list`
+  - name: this cluster can take the applications
+    check: cluster.offline_partitions == 0 && cluster.under_min_isr == 0
+    otherwise: some partitions of this cluster cannot be written; see `logctl cluster health`
+  - approve: Are the applications kept from writing to the source, also if it comes back?
+  - name: stop the mirror and move the groups
+    change: mirror failover
+    with: {mirror: "${mirror}", source_lost: true}
+  - tell: >-
+      start the applications with the addresses of this cluster; when the source is repaired, the playbook `fail-back`
+      returns to it

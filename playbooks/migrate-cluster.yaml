@@ -1,0 +1,32 @@
+name: migrate-cluster
+description: |
+  Move the applications from a mirror's source to its target, without losing or repeating a record.
+
+  Run against the target, while `logctl mirror run --from SOURCE --to TARGET` runs. The playbook waits until the mirror
+  is close behind, so that the applications are stopped only briefly. A failover cannot be rolled back; the playbook
+  `fail-back` returns to the source.
+parameters:
+  mirror: {type: text, description: "The name of the mirror, as in `logctl mirror list`."}
+  max_lag:
+    type: integer
+    description: Ask to stop the applications when the mirror is at most this many offsets behind.
+    default: 10000
+    check: value >= 0
+steps:
+  - name: mirror ${mirror} copies to this cluster
+    check: mirrors.exists(m, m.name == mirror && m.state in ['running', 'failed-over'])
+    otherwise: mirror ${mirror} is not running; see `logctl mirror list`, and start it with `logctl mirror run`
+  - name: no partition has stopped
+    check: mirrors.all(m, m.name != mirror || m.stopped == 0)
+    otherwise: some partitions are not being copied; `logctl mirror status ${mirror}` shows the cause and the remedy
+  - name: the mirror is at most ${max_lag} offsets behind
+    until: mirrors.exists(m, m.name == mirror && (m.state == 'failed-over' || (m.lag != null && m.lag <= max_lag)))
+    deadline: 24h
+    otherwise: mirror ${mirror} has not caught up; see `logctl mirror status ${mirror}`
+  - approve: Are all producers and consumers of the mirrored topics stopped on the source?
+  - name: copy the last records, stop the mirror and move the groups
+    change: mirror failover
+    with: {mirror: "${mirror}"}
+  - tell: >-
+      start the applications with the addresses of this cluster; `logctl mirror verify ${mirror}` compares the records
+      while the source exists
