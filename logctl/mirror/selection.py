@@ -34,7 +34,7 @@ def is_never_copied(topic: str) -> bool:
 def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
     """Why a requested topic is left out. The topic of a service is copied if the definition has its exact name."""
     if is_never_copied(topic):
-        return "internal topic"
+        return "an internal topic, whose records are valid on one cluster only"
     if definition.has_prefix and f".{definition.target_alias}." in f".{topic}":
         return f"the name marks a copy from {definition.target_alias}; copying it back would be a loop"
     if topic not in definition.topics:

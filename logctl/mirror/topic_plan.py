@@ -22,7 +22,7 @@ from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.positions import read_positions
 from logctl.mirror.progress import CopyPosition, PartitionStop
-from logctl.mirror.selection import is_requested, is_selected, skip_reason
+from logctl.mirror.selection import is_never_copied, is_requested, is_selected, skip_reason
 from logctl.mirror.topic_records import StoredTopic, stored_topics
 from logctl.mirror.topic_requests import CreatedTopic, TopicCreation, change_settings, create_topics, read_settings
 from logctl.mirror.topic_settings import SettingsPlan, TopicSettings, harm_to_copies, plan_settings
@@ -64,7 +64,8 @@ class PlannedTopic:
 
 @dataclass
 class TopicsPlan:
-    """All keys are the source's names. A topic is in one of `topics`, `stops` and `skipped` (with the reason).
+    """All keys are the source's names. A topic is in one of `topics`, `stops` and `skipped` (with the reason);
+    internal topics are in none.
 
     `partitions` has the source's counts, also for stopped topics. `problems` stop no topic. `forgotten` topics have a
     stored record, and exist on neither cluster."""
@@ -153,6 +154,8 @@ class _TopicPlanner:
         selected, missing = [], []
         for name in sorted(name for name in found if is_requested(definition, name)):
             topic, other = found[name], copied_by.get(name)
+            if is_never_copied(name) and name not in definition.topics:
+                continue
             if reason := skip_reason(definition, name):
                 plan.skipped[name] = reason
             elif other is not None and (other.has_prefix or definition.has_prefix):
@@ -170,6 +173,8 @@ class _TopicPlanner:
                     plan.stop(name, topic_stops.name_too_long(name, definition.target_topic(name)))
                 else:
                     selected.append(topic)
+        named = [name for name in definition.topics if name in plan.skipped]
+        plan.problems += [f"topic {name} is not copied: {plan.skipped[name]}" for name in named]
         return selected, missing
 
     def _read_source(self, selected: list[Any]) -> None:

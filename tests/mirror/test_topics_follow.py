@@ -143,6 +143,13 @@ def test_a_long_name_and_too_many_replicas_are_stops(pair: ClusterPair) -> None:
     assert "--replication-factor" in stops["long"].advice
 
 
+def test_an_internal_topic_that_is_named_exactly_is_a_problem(pair: ClusterPair) -> None:
+    define(pair.back, "inner")
+    found = follow(pair, define(pair, "inner", topics=("__mirror.inner.control", "__mirror.inner.*")))
+    assert found.topics == []
+    assert [one.problem.partition(":")[0] for one in found.problems] == ["topic __mirror.inner.control is not copied"]
+
+
 def test_a_topic_deleted_on_the_source_is_a_stop_until_its_copy_is_deleted(pair: ClusterPair) -> None:
     pair.source.create("gone")
     definition = define(pair, "gone")
