@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from typing import Final
 
 from logctl.client.deadline import Backoff, Deadline
-from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 from logctl.mirror import topic_stops
@@ -45,7 +44,6 @@ def apply_topics(
     created = {topic.source for topic in plan.topics.values() if topic.is_new}
     _wait(target, plan, [topic for topic in plan.topics.values() if topic.is_new or topic.target in changed], deadline)
     _correct(target, plan, [topic for topic in plan.topics.values() if topic.source in created], deadline)
-    writer.write_acceptances(_restarts(plan), deadline)
     records = {name: _record(topic) for name, topic in plan.topics.items()}
     writer.write([topic_entry(*pair) for pair in records.items() if plan.stored.get(pair[0]) != pair[1]], deadline)
     return [_mirrored(topic) for topic in plan.topics.values()], plan.stops
@@ -126,16 +124,6 @@ def _wait(target: Cluster, plan: TopicsPlan, topics: list[PlannedTopic], deadlin
 
 def _has_values(settings: TopicSettings, wanted: Mapping[str, str]) -> bool:
     return all(same_value(settings.values.get(name, ""), value) for name, value in wanted.items())
-
-
-def _restarts(plan: TopicsPlan) -> dict[TopicPartition, PartitionStop]:
-    """The acceptance of a deleted copy holds for the stops that the copier finds in the new topic."""
-    return {
-        (name, number): topic_stops.created_again(topic.target, position._replace(target_topic_id=topic.target_id))
-        for name, topic in plan.topics.items()
-        for number, position in topic.restarts.items()
-        if topic.target_id is not None
-    }
 
 
 def _record(topic: PlannedTopic) -> StoredTopic:

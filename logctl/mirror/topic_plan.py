@@ -51,8 +51,6 @@ class PlannedTopic:
     target_settings: TopicSettings = field(default_factory=lambda: TopicSettings({}))
     settings: SettingsPlan = field(default_factory=lambda: SettingsPlan({}, {}, {}))
     has_other_records: bool = False
-    restarts: dict[int, CopyPosition] = field(default_factory=dict)
-    """By partition, where copying starts again after a deleted copy is created anew."""
 
     @property
     def is_new(self) -> bool:
@@ -224,19 +222,14 @@ class _TopicPlanner:
         stored = self._plan.stored.get(topic.source)
         if stored is None or stored.target_id is None:
             return
-        stop = topic_stops.target_deleted(topic.source, topic.target, topic.source_id, stored.target_id)
-        numbers = range(topic.partitions)
-        positions = {number: found for number in numbers if (found := self._positions.get((topic.source, number)))}
-        copied = {number for number, position in positions.items() if position.target_offset}
-        accepted = {number for number in numbers if self._control.acceptances.get((topic.source, number)) == stop}
-        if copied and not accepted:
-            self._plan.stop(topic.source, stop)
+        partitions = [(topic.source, number) for number in range(topic.partitions)]
+        positions = [self._positions[partition] for partition in partitions if partition in self._positions]
+        if not any(position.target_offset and position.target_topic_id == stored.target_id for position in positions):
             return
-        firsts = edges(self._source, {topic.source: numbers}, self._deadline).first.of(topic.source)
-        for number, first in enumerate(firsts):
-            if first is not None and number in positions and (number in accepted or number not in copied):
-                updated_ms = positions[number].updated_ms  # identifies the position that an acceptance replaces
-                topic.restarts[number] = CopyPosition(topic.source_id, b"", first, 0, updated_ms=updated_ms)
+        stop = topic_stops.target_deleted(topic.source, topic.target, topic.source_id, stored.target_id)
+        accepted = [self._control.acceptances.get(partition) for partition in partitions]
+        if not any(other and (other.cause, other.resumed) == (stop.cause, stop.resumed) for other in accepted):
+            self._plan.stop(topic.source, stop)
 
     def _mark_other_records(self) -> None:
         """A partition has other records if it is not empty and the mirror has no position in it."""

@@ -75,7 +75,3 @@ def target_deleted(topic: str, target_topic: str, source_id: bytes, deleted_id: 
         f"run `logctl mirror resume {topic}` to create the topic and copy it again, or leave it out with --exclude",
         CopyPosition(source_id, deleted_id, 0, 0),
     )
-
-
-def created_again(target_topic: str, resumed: CopyPosition) -> PartitionStop:
-    return PartitionStop(StopCause.TARGET_RECREATED, f"the mirror has created topic {target_topic} again", "", resumed)
