@@ -28,6 +28,7 @@ _EFFECTS: Final = {
     StopCause.TOMBSTONES_EXPIRED: "the copy may keep keys that were deleted on the source",
     StopCause.SOURCE_RECREATED: "the records of the new topic follow those of the deleted topic in the copy",
     StopCause.SOURCE_TRUNCATED: "the copy keeps the records that the source has lost",
+    StopCause.TARGET_RECREATED: "records that only the deleted copy had are lost",
     StopCause.FOREIGN_RECORDS: "the copy keeps the other records, among the copied records",
 }
 
@@ -102,7 +103,9 @@ def _stop_of(control: MirrorControl, partition: TopicPartition) -> PartitionStop
 
 def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPosition | None) -> list[str]:
     assert stop.resumed is not None
-    effects = [f"copying continues at source offset {stop.resumed.source_offset}"]
+    is_anew = stop.cause is StopCause.TARGET_RECREATED
+    start = "the source's first record" if is_anew else f"source offset {stop.resumed.source_offset}"
+    effects = [f"copying continues at {start}"]
     if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
         effects.append(f"the records of {counted(skipped, 'source offset')} are never copied")
     effects += [_EFFECTS[stop.cause]] if stop.cause in _EFFECTS else []
