@@ -79,7 +79,7 @@ class Copier:
         self._log = PositionLog()
         self._parts: dict[TopicPartition, CopiedPartition] = {}
         self._accepted: dict[TopicPartition, PartitionStop] = {}
-        self._is_started = False
+        self._has_new_epoch = self._is_started = False
         self._records = self._size_bytes = 0
         self._source_problem: str | None = None
         self._target_problem: str | None = None
@@ -108,6 +108,7 @@ class Copier:
         self._halt()
         with self._halting():
             self._transaction.fence(Deadline(self._limits.request_timeout_s, whole=lifetime))
+        self._has_new_epoch = True
 
     def start(
         self,
@@ -117,6 +118,8 @@ class Copier:
     ) -> None:
         """Load the positions. `first_positions` apply to partitions without a stored position; other such partitions
         start at the source's first record. Raises as `fence` does."""
+        assert self._has_new_epoch, "new lanes begin at sequence 0, so `fence` comes before each `start`"
+        self._has_new_epoch = False
         with self._halting(), lost_when_away():
             deadline = Deadline(self._limits.transaction_timeout_ms / 1000, whole=lifetime)
             self._state.open(deadline.at_most(self._limits.request_timeout_s))
@@ -207,7 +210,7 @@ class Copier:
 
     def _halt(self) -> None:
         """Drop all uncommitted work. Only `fence` and `start` lead on."""
-        self._is_started = False
+        self._has_new_epoch = self._is_started = False
         self._reader.close()
         self._writer.reset()
         for part in self._parts.values():
@@ -253,6 +256,7 @@ class Copier:
         if part.pending_stop is not None and not part.queue and part not in self._changed:
             stop_at, origin = part.pending_stop
             part.set_stop(stop_at(part.position), origin)
+            self._write_problems.pop(part, None)
             self._has_new_acceptance = True
             self._release([part])
 
@@ -472,7 +476,7 @@ class Copier:
             return
         deadline, seen_ms = Deadline(min(_SOURCE_OFFSETS_S, self._limits.request_timeout_s)), now_ms()
         wanted = by_topic(part.source for part in parts)
-        with suppress(Unreachable, DeadlineExceeded):
+        with suppress(LogctlError):  # the reader reports a source that fails
             self._source.refresh(deadline, wanted)
             ends = known_offsets(edges(self._source, wanted, deadline, first=False).stable, wanted)
             for part in parts:

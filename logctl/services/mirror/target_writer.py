@@ -47,6 +47,8 @@ _FIRST_BACKOFF_S: Final = 0.005
 _MAX_BACKOFF_S: Final = 0.5
 _METADATA_INTERVAL_S: Final = 0.1
 _SEQUENCE_MASK: Final = 0x7FFFFFFF
+_BATCH_OBJECT_BYTES: Final = 250
+_RUN_OBJECT_BYTES: Final = 100
 
 _NOT_YET: Final = frozenset(
     (
@@ -128,7 +130,8 @@ class _ProduceFlight(NamedTuple):
 
 
 class TargetWriter:
-    """See the module's theory of operation. `failing`: the lanes whose last attempt failed."""
+    """See the module's theory of operation. `queued_bytes`: the memory of all lanes' batches. `failing`: the lanes
+    whose last attempt failed."""
 
     def __init__(self, cluster: Cluster, transaction: TargetTransaction, limits: CopierLimits) -> None:
         self.queued_bytes = 0
@@ -162,13 +165,13 @@ class TargetWriter:
     def add(self, lane: TargetLane, batches: Iterable[OutgoingBatch]) -> None:
         for batch in batches:
             lane.queue.append(batch)
-            self.queued_bytes += len(batch.data)
+            self.queued_bytes += _memory_bytes(batch)
             self._waiting[lane] = None
 
     def drop(self, lane: TargetLane) -> None:
         """Forget the lane's batches. None is in flight, and none is in doubt unless the transaction is aborted."""
         assert not lane.pending, "the lane has requests in flight"
-        self.queued_bytes -= sum(len(batch.data) for batch in lane.queue)
+        self.queued_bytes -= sum(map(_memory_bytes, lane.queue))
         lane.queue.clear()
         lane.sent = lane.in_doubt = 0
         self._waiting.pop(lane, None)
@@ -397,7 +400,7 @@ class TargetWriter:
 
     def _acknowledged(self, lane: TargetLane) -> OutgoingBatch:
         batch = lane.queue.popleft()
-        self.queued_bytes -= len(batch.data)
+        self.queued_bytes -= _memory_bytes(batch)
         lane.sequence = (lane.sequence + batch.count) & _SEQUENCE_MASK
         lane.sent -= 1
         lane.acknowledged_in = self._transactions
@@ -450,3 +453,8 @@ class TargetWriter:
         backoff_s = min(_MAX_BACKOFF_S, max(_FIRST_BACKOFF_S, (now_s - lane.failing_since_s) / 2))
         lane.retry_at_s = max(lane.retry_at_s, now_s + backoff_s)
         lane.problem = problem
+
+
+def _memory_bytes(batch: OutgoingBatch) -> int:
+    """The runs of a compacted source can take more memory than its records."""
+    return len(batch.data) + _BATCH_OBJECT_BYTES + _RUN_OBJECT_BYTES * len(batch.source_runs)
