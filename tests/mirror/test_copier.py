@@ -189,7 +189,8 @@ def test_finish_commits_and_close_aborts_the_open_transaction(pair):
     with driven_copier(pair, name, limits) as run:
         assert keys(pair.target, name) == []
         run.run_until(lambda: "Produce" in run.client.names)
-        wait_until(lambda: run.step() or run.copier.finish() or run.copier.progress().records, "a commit", PATIENCE_S)
+        run.commits_each_step = True
+        run.catch_up()
         pair.wait_until_equal(name)
 
 
@@ -233,9 +234,9 @@ def test_a_foreign_record_between_two_batches_aborts_the_transaction(pair, proto
     with driven_copier(pair, name, QUICK_LIMITS._replace(commit_interval_s=3600.0)) as run:
         run.max_batch_bytes, run.client.intercept = 4000, write_in_between
         run.run_until(lambda: len(run.offsets_acknowledged(0)) >= 2)
-        run.copier.finish()
+        run.commits_each_step = True
         assert run.await_stop().cause is StopCause.FOREIGN_RECORDS
-        wait_until(lambda: run.step() or run.copier.finish() or run.source_offset((name, 1)) == 2, "1", PATIENCE_S)
+        run.catch_up(1)
         wait_until(lambda: keys(pair.target, name, 1) == [b"0", b"1"], "the other partition", PATIENCE_S)
         assert keys(pair.target, name) == [b"foreign"]
 

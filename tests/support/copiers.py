@@ -90,6 +90,7 @@ class DrivenCopier:
         self.client: FaultyClient = target.client
         self.copier = Copier(source, target, name, transactional_id(name, 0), limits)
         self.max_batch_bytes = 1 << 20
+        self.commits_each_step = False
         self.losses: list[CopierLost] = []
         self._needs_start = True
 
@@ -107,6 +108,8 @@ class DrivenCopier:
                 self.copier.start({(self.name, number): topic for number in range(topic.partitions)})
                 self._needs_start = False
             self.copier.run_once(0.01)
+            if self.commits_each_step:
+                self.copier.finish()
         except CopierLost as lost:
             self.losses.append(lost)
             self._needs_start = True
