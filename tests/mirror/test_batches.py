@@ -160,6 +160,18 @@ def test_malformed_records_under_a_correct_checksum_never_change_their_neighbour
             assert copied(batches) == wanted
 
 
+@pytest.mark.parametrize(
+    ("kept", "options"),
+    [((0, 2), {}), ((0, 1, 2), {"append_time_ms": NOW_MS}), ((0, 1, 2), {"horizon_ms": NOW_MS})],
+    ids=["gap", "append time", "delete horizon"],
+)
+def test_a_batch_without_neighbours_is_rewritten_too(kept: tuple[int, ...], options: dict[str, int]) -> None:
+    original = laid_out([Record(offset, 5, b"k", b"v", ()) for offset in kept], range(3), **options)
+    [batch], _ = read(cursor_at(), [original])
+    assert copied([batch]) == list(iter_records(original))
+    assert read_header(batch.data).base_timestamp == options.get("append_time_ms", 5)
+
+
 def test_a_large_batch_keeps_its_compressed_bytes() -> None:
     large = [plain(n, Random(n).randbytes(60_000), compression="zstd", level=1) for n in range(2)]
     batches, _ = read(cursor_at(), large)
