@@ -12,9 +12,14 @@ from support.mirrors import PATIENCE_S, MirrorProcess, cluster_pair
 from support.services import logctl, states
 from support.waiting import wait_until
 
-from logctl.client.deadline import Deadline
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.producer import ProduceOptions
+from logctl.client.transactions import TransactionalProducer
+from logctl.errors import OperationFailed
 from logctl.mirror.control import ControlWriter, MirrorPhase, fence_slots, running_instances
+from logctl.mirror.names import transactional_id
 from logctl.mirror.progress import StopCause
+from logctl.wire.records import NewRecord
 
 pytestmark = pytest.mark.integration
 
@@ -136,6 +141,33 @@ def test_a_running_instance_adopts_other_topics_but_no_prefix_and_ends_at_a_fail
             assert running_instances(cluster, "defined", Deadline(PATIENCE_S)) == []
     assert copied(pair, "defined") == 0
     assert "has failed over" in pair.run_once(*only("defined"), code=5).err
+
+
+def test_a_new_generation_fences_a_slot_that_it_does_not_use(pair):
+    pair.source.create("fenced")
+    pair.run_once(*only("fenced"))
+    with pair.target.cluster() as cluster:
+        deadline = Deadline(PATIENCE_S)
+        ControlWriter(cluster, "fenced").write_slots([5], deadline)
+        paused = TransactionalProducer(cluster, transactional_id("fenced", 5), ProduceOptions(), now_ms)
+        paused.init(deadline)
+        paused.begin()
+        paused.topic("fenced", deadline).add(NewRecord(b"k", b"from a paused instance"), 1, 0)
+        paused.flush()
+        pair.source.fill("fenced", 3)
+        pair.run_once(*only("fenced"))
+        with pytest.raises(OperationFailed):
+            paused.commit()
+    pair.assert_equal("fenced")
+
+
+def test_a_single_pass_that_is_stopped_early_fails(pair, tmp_path):
+    pair.source.create("slow")
+    pair.source.produce("slow", [NewRecord(None, bytes(700_000))] * 4)
+    with instance(pair, tmp_path, "slow", "--once", "--rate", "1KiB") as mirror:
+        mirror.wait_for_log("Copying 1 of 1")
+        mirror.process.terminate()
+        assert (mirror.wait(), "stopped before it reached the source's ends" in mirror.log) == (1, True)
 
 
 def test_a_killed_instance_goes_on_without_waiting_for_its_session(pair, tmp_path):

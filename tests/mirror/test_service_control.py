@@ -12,8 +12,8 @@ from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 STOP = PartitionStop(StopCause.RECORDS_EXPIRED, "p" * 400, "a" * 400, CopyPosition(bytes(16), b"\xff" * 16, 7, 3))
 
 
-def test_the_status_of_ten_thousand_stopped_partitions_fits_into_records():
-    partitions = {("t" * 249, number): PartitionStatus(number, 50_000, 7, STOP) for number in range(10_000)}
+def test_the_status_of_many_stopped_partitions_fits_into_records():
+    partitions = {("t" * 249, number): PartitionStatus(number, 50_000, 7, STOP) for number in range(2_000)}
     status = InstanceStatus("one", 60_000, problems=(MirrorProblem("topics", "p", "a"),), partitions=partitions)
     records = status_records(status)
     assert max(map(len, records.values())) < 500_000

@@ -6,7 +6,8 @@
         return lambda service: serve(service)   # see services/runtime.py
 
 With --detach the command is repeated in a new process, so the function is called twice: it must not start anything
-itself. `call.ask` prompts in the first process, and gives the same answers in the second.
+itself. `call.ask` prompts in the first process, and gives the same answers in the second. A service that
+names its clusters with options of its own uses `service_command_with_own_clusters`.
 """
 
 from __future__ import annotations
