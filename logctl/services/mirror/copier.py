@@ -40,7 +40,7 @@ from logctl.services.mirror import target_stops
 from logctl.services.mirror.batches import OutgoingBatch
 from logctl.services.mirror.batches_rewriter import halves
 from logctl.services.mirror.copier_partition import UNKNOWN_OFFSET, CopiedPartition, StopOrigin
-from logctl.services.mirror.copier_types import CopierLimits, CopierLost, CopierProgress, PartitionProgress
+from logctl.services.mirror.copier_types import CopiedProgress, CopierLimits, CopierLost, CopierProgress
 from logctl.services.mirror.source_reader import SourceBatches, SourceReader, SourceStopped
 from logctl.services.mirror.target_check import check_targets, known_offsets, with_foreign_gaps
 from logctl.services.mirror.target_state import StateWriter
@@ -192,7 +192,7 @@ class Copier:
             is_current = part.is_reading and part.read_offset != UNKNOWN_OFFSET
             seen_ms = max(part.source_seen_ms, self._polled_ms) if is_current else part.source_seen_ms
             position = part.position if part.is_stored else None
-            partitions[source] = PartitionProgress(
+            partitions[source] = CopiedProgress(
                 position, part.source_end, seen_ms, part.oldest_timestamp_ms, part.stop
             )
         target_away = self._target_problem or next(iter(self._write_problems.copy().values()), None)

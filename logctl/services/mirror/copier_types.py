@@ -29,7 +29,7 @@ class CopierLimits(NamedTuple):
     transaction_timeout_ms: int = 60_000
 
 
-class PartitionProgress(NamedTuple):
+class CopiedProgress(NamedTuple):
     """`position` is committed; None before the partition's first commit.
 
     `source_end` is the source's last stable offset as of `source_seen_ms`; both are -1 until the source has answered.
@@ -47,7 +47,7 @@ class CopierProgress(NamedTuple):
     """`partitions` have the source's topic names. `records` and `size_bytes` count committed copies since the copier
     was made. `source_away`, `target_away`: why the cluster, or a partition's leader, does not answer; else None."""
 
-    partitions: dict[TopicPartition, PartitionProgress]
+    partitions: dict[TopicPartition, CopiedProgress]
     records: int = 0
     size_bytes: int = 0
     source_away: str | None = None

@@ -13,7 +13,7 @@ from logctl.mirror.group_rules import GroupVerdict
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.mirror.positions import read_positions
 from logctl.mirror.progress import PartitionStop
-from logctl.services.mirror.copier_types import CopierProgress, PartitionProgress
+from logctl.services.mirror.copier_types import CopiedProgress, CopierProgress
 from logctl.services.mirror.membership import SlotAssignment
 from logctl.services.mirror.shared_control import SharedControl
 
@@ -48,7 +48,7 @@ class SinglePass:
         partitions = shared.published.copied()
         source.refresh(deadline, {topic for topic, _ in partitions})
         self._ends = ranges(source, partitions, True, deadline)
-        self._others: dict[TopicPartition, PartitionProgress] = {}
+        self._others: dict[TopicPartition, CopiedProgress] = {}
         self._others_age = Deadline(0)
 
     def progress(self, assignment: SlotAssignment, own: CopierProgress, deadline: Deadline) -> PassProgress:
@@ -58,7 +58,7 @@ class SinglePass:
         published, acceptances = self._shared.published, self._shared.control.acceptances
         copied, stops, left = published.copied(), published.stopped(), []
         for partition in self._ends.keys() & copied.keys():
-            seen = (own.partitions if assignment.owns(partition) else self._others).get(partition, PartitionProgress())
+            seen = (own.partitions if assignment.owns(partition) else self._others).get(partition, CopiedProgress())
             if seen.stop is None:
                 if (offsets := _offsets_left(copied[partition], self._ends[partition], seen)) is not None:
                     left.append(offsets)
@@ -68,12 +68,12 @@ class SinglePass:
                 stops[partition] = seen.stop
         return PassProgress(len(left), sum(left), stops)
 
-    def _read_others(self, assignment: SlotAssignment, deadline: Deadline) -> dict[TopicPartition, PartitionProgress]:
+    def _read_others(self, assignment: SlotAssignment, deadline: Deadline) -> dict[TopicPartition, CopiedProgress]:
         control = self._shared.control
         positions = read_positions(self._target, control.name, deadline)
         members = [status for status in control.instances.values() if status.instance in assignment.members]
         return {
-            partition: PartitionProgress(positions.get(partition), -1 if end is None else end, stop=stop)
+            partition: CopiedProgress(positions.get(partition), -1 if end is None else end, stop=stop)
             for status in sorted(members, key=lambda status: status.updated_ms)
             for partition, (end, _, _, stop) in status.partitions.items()
         }
@@ -85,7 +85,7 @@ def _is_accepted(stop: PartitionStop, accepted: PartitionStop | None) -> bool:
     return (accepted.cause, accepted.resumed) == (stop.cause, stop.resumed)
 
 
-def _offsets_left(topic: MirroredTopic, held: Range, seen: PartitionProgress) -> int | None:
+def _offsets_left(topic: MirroredTopic, held: Range, seen: CopiedProgress) -> int | None:
     """None if the partition is done. A position counts only once the source has confirmed it."""
     position = seen.position
     if position is None:

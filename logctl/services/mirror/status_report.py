@@ -17,7 +17,7 @@ from logctl.mirror.instance_status import (
     status_records,
 )
 from logctl.mirror.progress import PartitionStop
-from logctl.services.mirror.copier_types import CopierProgress, PartitionProgress
+from logctl.services.mirror.copier_types import CopiedProgress, CopierProgress
 from logctl.services.mirror.membership import SlotAssignment
 from logctl.services.mirror.shared_control import SharedControl
 
@@ -29,7 +29,7 @@ def partition_statuses(
     control, published = shared.control, shared.published
     stopped, statuses = published.stopped(), {}
     for partition in filter(assignment.owns, (*published.copied(), *stopped)):
-        seen = PartitionProgress() if partition in stopped else progress.partitions.get(partition, PartitionProgress())
+        seen = CopiedProgress() if partition in stopped else progress.partitions.get(partition, CopiedProgress())
         stop = stopped.get(partition, seen.stop)
         if seen.source_end < 0:
             statuses[partition] = control.partitions.get(partition, PartitionStatus())._replace(stop=stop)
