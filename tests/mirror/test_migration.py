@@ -23,8 +23,8 @@ from support.migration import (
     ALL_PARTITIONS,
     PARTITIONS,
     PATIENCE_S,
-    BillingGroup,
     ClientSettings,
+    MigratedGroup,
     Writers,
     contents,
     end_offsets,
@@ -54,7 +54,7 @@ RIGHTS = {
         "--topic=orders --topic=customers --topic=clicks": ("create", "read", "write", "alter", "alter-configs"),
         "--topic=__mirror.apache. --pattern=prefixed": ("create", "read", "write", "describe-configs"),
         "--topic=heartbeats --topic=apache.heartbeats --topic=apache.checkpoints.internal": ("create", "write"),
-        "--group=logctl-mirror.apache --group=billing": ("read",),
+        "--group=logctl-mirror.apache --group=behind --group=close --group=current": ("read",),
         "--transactional-id=logctl-mirror.apache. --pattern=prefixed": ("write",),
     },
 }
@@ -70,6 +70,14 @@ class MigratedCluster(NamedTuple):
     clients: ClientSettings
     crash_broker: Callable[[], None]
     """Kills a broker with SIGKILL, and starts it again."""
+
+
+class Groups(NamedTuple):
+    """`behind` stays among the oldest records, `close` stops under load, and `current` reads to the end."""
+
+    behind: MigratedGroup
+    close: MigratedGroup
+    current: MigratedGroup
 
 
 def logctl(*words: object) -> str:
@@ -148,14 +156,10 @@ def fill(cluster: MigratedCluster, seed: int) -> None:
     logctl("config", "set", "--topic", "customers", *keep_records, "-y", "-C", cluster.context)
 
 
-def wait_for_copies(mirror: MirrorProcess, target: MigratedCluster) -> None:
-    def has_topics() -> bool:
-        assert mirror.process.poll() is None
-        return set(PARTITIONS) <= set(logctl("topic", "list", "-o", "name", "-C", target.context).split())
-
-    wait_until(has_topics, "the topics on the target", PATIENCE_S)
-    before = end_offsets(target.clients, "orders")
-    wait_until(lambda: end_offsets(target.clients, "orders") > before, "the mirror to copy", PATIENCE_S)
+def wait_for_copies(target: MigratedCluster) -> None:
+    """The markers of one transaction do not count."""
+    least = end_offsets(target.clients, "orders") + PARTITIONS["orders"]
+    wait_until(lambda: end_offsets(target.clients, "orders") > least, "the mirror to copy", PATIENCE_S)
 
 
 def has_problems(target: MigratedCluster) -> bool:
@@ -163,23 +167,29 @@ def has_problems(target: MigratedCluster) -> bool:
     return bool(mirror["problems"] or mirror["stopped"])
 
 
-def migrate(source: MigratedCluster, target: MigratedCluster, group: BillingGroup, seed: int, folder: Path) -> None:
+def migrate(source: MigratedCluster, target: MigratedCluster, groups: Groups, seed: int, folder: Path) -> None:
     chance = random.Random(seed)
     with MirrorProcess(folder / f"mirror-to-{target.context}", source.as_source, target.as_target) as mirror:
 
         def crash_mirror() -> None:
             mirror.kill()
+            starts = mirror.log.count("is ready")
             mirror.launch()
+            mirror.wait_for_log("is ready", starts + 1)
 
         faults = [crash_mirror, crash_mirror, source.crash_broker, target.crash_broker]
         chance.shuffle(faults)
         with writing(Writers(source.clients, seed)):
-            group.read(source.clients, chance.randint(1, 30))
-            for fault in faults:
-                wait_for_copies(mirror, target)
+            groups.behind.read(source.clients, chance.randint(1, 15))
+            mirror.wait_for_log("is ready")
+            for number, fault in enumerate(faults):
+                wait_for_copies(target)
+                if number == 2:
+                    groups.close.read(source.clients)
                 time.sleep(chance.random() * 0.6)  # the random point, within a transaction of the mirror or between two
                 fault()
-        group.read(source.clients, chance.randint(1, 30))
+        groups.behind.read(source.clients, chance.randint(1, 15))
+        groups.current.read(source.clients)
         wait_until(lambda: not has_problems(target), "the mirror to report no problem", PATIENCE_S)
         logctl("mirror", "failover", "--to", target.context, "-y")
         assert mirror.wait() == 0
@@ -195,19 +205,20 @@ def assert_equal(found, expected) -> None:
             assert copy == original, f"record {index} of {partition}"
 
 
-def test_topics_are_equal_and_a_group_reads_each_record_once(seed, apache, secured, tmp_path):
+def test_topics_are_equal_and_groups_read_each_record_once(seed, apache, secured, tmp_path):
     fill(apache, seed)
-    group = BillingGroup()
+    groups = Groups(*map(MigratedGroup, Groups._fields))
 
-    migrate(apache, secured, group, seed + 1, tmp_path)
+    migrate(apache, secured, groups, seed + 1, tmp_path)
     migrated = contents(apache.clients)
     assert_equal(contents(secured.clients), migrated)
-    assert all(0 < len(group.seen[partition]) < len(records) for partition, records in migrated.items())
+    assert all(0 < len(groups.behind.seen[partition]) < len(records) for partition, records in migrated.items())
 
-    migrate(secured, apache, group, seed + 2, tmp_path)
+    migrate(secured, apache, groups, seed + 2, tmp_path)
     returned = contents(secured.clients)
     assert_equal(contents(apache.clients), returned)
     assert all(len(returned[partition]) > len(records) for partition, records in migrated.items())
 
-    group.read(apache.clients)
-    assert_equal(group.seen, returned)
+    for group in groups:
+        group.read(apache.clients)
+        assert_equal(group.seen, returned)

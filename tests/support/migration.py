@@ -100,12 +100,11 @@ def writing(writers: Writers) -> Iterator[None]:
     written.result()
 
 
-class BillingGroup:
+class MigratedGroup:
     """A group that reads all topics, on one cluster after the other. `seen` has each record as often as it was read."""
 
-    name: Final = "billing"
-
-    def __init__(self) -> None:
+    def __init__(self, name: str) -> None:
+        self.name = name
         self.seen: Contents = defaultdict(list)
 
     def read(self, cluster: ClientSettings, count: int | None = None) -> None:
