@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, Final, NamedTuple
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from typing import Any, Final, Literal, NamedTuple
 
 from logctl.client.coordinator_faults import OFFSETS_TOPIC, group_coordinator_faults, leaders_of, listing_failures
 from logctl.client.coordinators import (
@@ -17,12 +17,13 @@ from logctl.client.coordinators import (
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster, refusal
-from logctl.errors import LogctlError
+from logctl.errors import AccessDenied, LogctlError
 from logctl.wire import errors
 from logctl.wire.schema import Message
 
 _GROUPS_AT_ONCE: Final = 500
 _FIRST_FETCH_OF_MANY: Final = 8
+_NAMED_GROUPS: Final = 10
 _HAS_MEMBERS: Final = (
     errors.UNKNOWN_MEMBER_ID,
     errors.ILLEGAL_GENERATION,
@@ -45,6 +46,31 @@ OffsetsByGroup = dict[str, dict[TopicPartition, OffsetAndMetadata]]
 def has_members(state: str | None) -> bool:
     """`state`: None for a group that does not exist."""
     return state not in (None, "Empty", "Dead")
+
+
+def named_groups(groups: Collection[str]) -> str:
+    """'group a', or 'groups a, b and 4 more'."""
+    more = f" and {len(groups) - _NAMED_GROUPS:,} more" if len(groups) > _NAMED_GROUPS else ""
+    return f"{'group' if len(groups) == 1 else 'groups'} {', '.join(sorted(groups)[:_NAMED_GROUPS])}{more}"
+
+
+def explain_denials(failures: Failures, side: Literal["source", "target"]) -> None:
+    """Give the groups that this side has just denied one error, with the missing right. A user with Describe on the
+    cluster can list every group, also without a right on it."""
+    right = "Describe" if side == "source" else "Read"
+    for code, denied, resources in (
+        ("GROUP_AUTHORIZATION_FAILED", "access to", "the mirrored groups"),
+        ("TOPIC_AUTHORIZATION_FAILED", "access to the topics of", "the mirrored topics"),
+    ):
+        keys = [key for key, error in failures.items() if key.startswith("group ") and error.kafka_name == code]
+        keys = [key for key in keys if not failures[key].hint]
+        explained = AccessDenied(
+            f"the {side} denies {denied} {named_groups([key.removeprefix('group ') for key in keys])}",
+            f"grant {right} on {resources} on the {side}, "
+            "or choose the groups with --group and --exclude-group of `logctl mirror run`",
+        )
+        explained.kafka_name = code
+        failures.update(dict.fromkeys(keys, explained))
 
 
 def group_states(

@@ -29,6 +29,7 @@ class GroupRecord(NamedTuple):
     """`source_offset`: None if the source no longer has the offset. `generation`: of the offset map when the offset was
     read, or -1 if the map was that of an earlier topic. `written`: the offsets on the target that count as the
     mirror's, newest last. `inverted`: the translation by the map of the opposite mirror, which is stored on the source.
+    `carried`: the last source offset whose translation was on the target, or was about to be committed there.
     """
 
     source_offset: int | None
@@ -37,6 +38,7 @@ class GroupRecord(NamedTuple):
     generation: int = 0
     written: tuple[int, ...] = ()
     inverted: Translation | None = None
+    carried: int | None = None
 
 
 def group_records(control: MirrorControl) -> dict[GroupPartition, GroupRecord]:
@@ -44,9 +46,10 @@ def group_records(control: MirrorControl) -> dict[GroupPartition, GroupRecord]:
     with reading(control.name, "group"):
         for key, value in control.with_prefix(_PREFIX).items():
             topic, _, group = key.split("/", 2)
-            for number, (offset, metadata, read_ms, generation, written, back, *_) in decode(value)["offsets"].items():
+            for number, fields in decode(value)["offsets"].items():
+                offset, metadata, read_ms, generation, written, back, carried, *_ = fields
                 inverted = None if back is None else Translation(int(back[0]), Accuracy(back[1]))
-                record = GroupRecord(offset, metadata, read_ms, generation, tuple(written), inverted)
+                record = GroupRecord(offset, metadata, read_ms, generation, tuple(written), inverted, carried)
                 records[group, (topic, int(number))] = record
     return records
 
@@ -71,7 +74,7 @@ def changed_entries(
     for place, record in {**stored, **wanted}.items() if blocks else ():
         if record is not None and (block := blocks.get(_key(place))) is not None:
             inverted = record.inverted and (record.inverted.offset, record.inverted.accuracy.value)
-            block[place[1][1]] = [*record[:-1], inverted]
+            block[place[1][1]] = [*record[:-2], inverted, record.carried]
     return [(key, encode({"offsets": block}) if block else None) for key, block in blocks.items()]
 
 

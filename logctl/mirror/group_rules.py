@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import Enum
 from typing import Final, NamedTuple
 
 from logctl.client.positions import TopicPartition
 from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.group_offsets import OffsetAndMetadata, has_members
+from logctl.mirror.group_offsets import OffsetAndMetadata, has_members, named_groups
 from logctl.mirror.group_records import GroupRecord
+from logctl.mirror.instance_status import MirrorProblem
 from logctl.mirror.names import GROUP_PREFIX
-from logctl.mirror.offset_map import Translation
+from logctl.mirror.offset_map import Accuracy, Translation
 from logctl.mirror.progress import CopyPosition
 from logctl.mirror.selection import is_selected, matches
 
@@ -109,5 +111,65 @@ def next_record(found: GroupTranslation, stored: GroupRecord | None) -> GroupRec
         offsets = [*(offset for offset in offsets if offset != found.translation.offset), found.translation.offset]
     if not set(offsets) <= set(written) or offsets[-1:] != list(written[-1:]):
         written = tuple(offsets)
-    record = GroupRecord(found.source_offset, found.metadata, found.read_ms, found.generation, written, found.inverted)
+    if found.verdict is GroupVerdict.IN_SYNC and not found.is_mirrors:
+        written = ()  # the group has committed on the target, so the earlier offsets are no longer the mirror's
+    is_carried = found.verdict in (GroupVerdict.MOVE, GroupVerdict.IN_SYNC)
+    carried = found.source_offset if is_carried else None if stored is None else stored.carried
+    record = GroupRecord(
+        found.source_offset, found.metadata, found.read_ms, found.generation, written, found.inverted, carried
+    )
     return stored if stored is not None and record._replace(read_ms=stored.read_ms) == stored else record
+
+
+def in_both_directions(found: GroupTranslation, own: GroupRecord, opposite: GroupRecord) -> GroupTranslation | None:
+    """Decides who owns the target's offset where mirrors with prefixes move a group in both directions. The records
+    are those of this mirror and of the opposite one. `found.is_mirrors`: the opposite mirror has read the target's
+    offset. None if it is the opposite mirror's turn.
+
+    An offset that the group has committed on the target is replaced only if the group has since gone further on the
+    source. Commits of two clusters have no order, so a reset on the target always stays."""
+    if found.target is None or found.translation is None:
+        return found._replace(is_mirrors=False)
+    offset, is_written = found.target.offset, found.target.offset in own.written
+    is_echo, is_further = found.source_offset in opposite.written, found.translation.offset > offset
+    if is_echo and offset == opposite.carried:
+        return found._replace(translation=Translation(offset, Accuracy.EXACT), is_mirrors=False)
+    if is_written:
+        return found._replace(is_mirrors=not is_echo)
+    if is_echo or found.source_offset == own.carried:
+        found = found._replace(is_mirrors=False)
+        return None if found.verdict is GroupVerdict.FOREIGN_OFFSET else found
+    is_same_group = own.carried is not None or opposite.carried is not None
+    is_left_behind = is_same_group and found.is_mirrors and offset >= (opposite.carried or 0)
+    return found._replace(is_mirrors=is_left_behind and is_further)
+
+
+def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool) -> list[MirrorProblem]:
+    """The groups without members on the target that would start at a wrong offset there. Unless every record
+    `is_copied`, offsets that the copy has not reached are left out."""
+    if not is_copied:
+        translations = [one for one in translations if _is_reached(one)]
+    exclude = "or leave the group out with `logctl mirror run --exclude-group`"
+    reasons = {
+        GroupVerdict.FOREIGN_OFFSET: (
+            "the target has offsets that the mirror did not write",
+            "to continue from the source's offsets, delete the group on the target with `logctl group delete`",
+        ),
+        GroupVerdict.NOT_TRANSLATED: (
+            "the offsets on the source cannot be translated",
+            "delete the offsets on the source that `logctl mirror groups` shows as not_translated",
+        ),
+    }
+    problems = []
+    for verdict, (reason, advice) in reasons.items():
+        if groups := {one.group for one in translations if one.verdict is verdict}:
+            subject = f"{named_groups(groups)} {'is' if len(groups) == 1 else 'are'}"
+            problems.append(MirrorProblem("groups", f"{subject} not moved: {reason}", f"{advice}; {exclude}"))
+    return problems
+
+
+def _is_reached(found: GroupTranslation) -> bool:
+    if found.translation is not None:
+        is_ahead = found.translation.accuracy is Accuracy.AHEAD
+        return not is_ahead or (found.target_offset or 0) < found.translation.offset
+    return found.position is not None and found.source_offset <= found.position.source_offset

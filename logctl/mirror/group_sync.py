@@ -25,6 +25,7 @@ from logctl.mirror.group_offsets import (
     OffsetAndMetadata,
     OffsetsByGroup,
     commit_offsets,
+    explain_denials,
     fetch_offsets,
     group_states,
 )
@@ -36,7 +37,14 @@ from logctl.mirror.group_records import (
     last_read_entry,
     last_read_ms,
 )
-from logctl.mirror.group_rules import GroupTranslation, GroupVerdict, is_followed, next_record, target_topic
+from logctl.mirror.group_rules import (
+    GroupTranslation,
+    GroupVerdict,
+    is_followed,
+    next_record,
+    original_topic,
+    target_topic,
+)
 from logctl.mirror.group_translator import GroupTranslator
 from logctl.mirror.mirror_maker_records import MirrorMakerTopics
 
@@ -118,12 +126,14 @@ class GroupSync:
         gone: set[GroupPartition] = set()
         if source is not None and not failures:
             gone = set(self._read_records(deadline)) - {(one.group, one.partition) for one in found}
+            gone = {place for place in gone if is_followed(self.definition, place[0])}
         groups = {one.group for one in found} | {group for group, _ in gone}
         self._coordinators.of.clear()
         states: dict[str, str] = {}
         if groups:
             states = group_states(self._target, groups.__contains__, failures, deadline, self._coordinators)
         present = fetch_offsets(self._target, sorted(groups), failures, deadline, self._coordinators)
+        explain_denials(failures, "target")
         records = self._read_records(deadline)
         found = [
             one._replace(target=present[one.group].get(one.target_partition), target_state=states.get(one.group))
@@ -140,16 +150,21 @@ class GroupSync:
                 failures[f"topic {one.partition[0]}"], translated = error, one
             translations += [translated] if translated else []
         left = tuple(
-            ((group, (topic, number)), (target_topic(self.definition, topic), number) in present[group])
+            ((group, (topic, number)), (self._name_on_target(topic), number) in present[group])
             for group, (topic, number) in gone
             if group in present
         )
         return GroupsPlan(translations, failures, None if source is None or failures else read_ms, left)
 
+    def _name_on_target(self, topic: str) -> str:
+        """Also of a topic that is left out: its offsets remain the mirror's, in case the topic is selected again."""
+        return original_topic(self.definition, topic) or self.definition.target_topic(topic)
+
     def _source_offsets(self, source: Cluster, failures: Failures, deadline: Deadline) -> list[GroupTranslation]:
         read_ms, coordinators = now_ms(), Coordinators(source)
         states = group_states(source, partial(is_followed, self.definition), failures, deadline, coordinators)
         offsets = fetch_offsets(source, sorted(states), failures, deadline, coordinators)
+        explain_denials(failures, "source")
         topics = {topic for committed in offsets.values() for topic, _ in committed}
         copies = {topic: copy for topic in topics if (copy := target_topic(self.definition, topic))}
         return [
@@ -215,7 +230,22 @@ class GroupSync:
         if commits and may_commit():
             for group in commit_offsets(self._target, commits, failures, deadline, self._coordinators):
                 failures[f"group {group}"] = _in_use(group, "members")
+            if self.definition.has_prefix and may_commit():
+                self._forget_replaced(plan, commits, failures, deadline)
+        explain_denials(failures, "target")
         return failures
+
+    def _forget_replaced(self, plan: GroupsPlan, done: OffsetsByGroup, failures: Failures, deadline: Deadline) -> None:
+        """With mirrors in both directions, the group may itself return to an offset that the mirror has replaced."""
+        stored = self._read_records(deadline)
+        wanted = {
+            place: stored[place]._replace(written=(offset.offset,))
+            for one in plan.translations
+            if (offset := done.get(one.group, {}).get(one.target_partition)) and f"group {one.group}" not in failures
+            if (place := (one.group, one.partition)) in stored
+        }
+        if entries := changed_entries(stored, wanted):
+            self._writer.write(entries, deadline)
 
 
 def _in_use(group: str, evidence: str) -> GroupActiveOnTarget:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import edges
@@ -11,7 +11,7 @@ from logctl.client.routing import Cluster
 from logctl.mirror.control import MirrorControl
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_records import GroupRecord
-from logctl.mirror.group_rules import GroupTranslation, original_topic
+from logctl.mirror.group_rules import GroupTranslation, in_both_directions, original_topic
 from logctl.mirror.offset_map import Accuracy, OffsetTranslator, Translation
 from logctl.mirror.opposite_map import OppositeMap, find_opposite
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
@@ -32,6 +32,10 @@ class GroupTranslator:
         self._target_ids: dict[str, bytes] = {}
         self._held: dict[TopicPartition, Range] = {}
         self._truncations: dict[TopicPartition, PartitionStop] = {}
+        self._mixed: set[TopicPartition] = set()
+        """Stopped, because the target has records of another writer."""
+        self._source_held: dict[TopicPartition, Range] = {}
+        """Of the partitions of which no record is copied."""
         self._lookups: dict[_LookupKey, Translation] = {}
         self._earlier_lookups: dict[_LookupKey, Translation] = {}
         """Of the previous plan: a group that rests far behind costs no fetches."""
@@ -51,19 +55,18 @@ class GroupTranslator:
             for partition, status in control.partitions.items()
             if status.stop is not None and status.stop.cause is StopCause.SOURCE_TRUNCATED
         }
+        stops = {partition: status.stop for partition, status in control.partitions.items() if status.stop}
+        self._mixed = {partition for partition, stop in stops.items() if stop.cause is StopCause.FOREIGN_RECORDS}
         wanted = by_topic({one.target_partition for one in found})
         self._target_ids = _topic_ids(self._target, wanted, deadline)
-        offsets = edges(self._target, {topic: wanted[topic] for topic in self._target_ids}, deadline)
-        self._held = {
-            (topic, number): Range(first, end)
-            for topic in self._target_ids
-            for number, (first, end) in enumerate(zip(offsets.first.of(topic), offsets.end.of(topic), strict=False))
-            if first is not None and end is not None
-        }
+        self._held = _held(self._target, {topic: wanted[topic] for topic in self._target_ids}, deadline)
         topics = {one.partition[0] for one in found}
         self._source_ids = None if source is None else _topic_ids(source, topics, deadline)
+        existing = {one.partition for one in found if one.partition[0] in (self._source_ids or ())}
+        uncopied = by_topic(filter(self._has_no_copies, existing))
+        self._source_held = _held(source, uncopied, deadline) if source and uncopied else {}
         opposite, self._opposite = self._opposite, None
-        if source and (self._definition.reverses or any(original_topic(self._definition, name) for name in topics)):
+        if source and (self._definition.reverses or self._definition.has_prefix):
             if opposite is None or opposite.read_definition(deadline) is None:
                 opposite = find_opposite(source, self._target.cluster_id, self._definition, deadline)
             if opposite is not None:
@@ -85,6 +88,10 @@ class GroupTranslator:
             inverted = self._inverted(found)
             found = found._replace(translation=inverted, inverted=inverted)
         found = found._replace(translation=self._within_log(found))
+        opposite = self._opposite.records.get((found.group, found.target_partition)) if self._opposite else None
+        if self._definition.has_prefix and opposite is not None:
+            found = found._replace(is_mirrors=self._is_mirrors(found, None))
+            return in_both_directions(found, stored or GroupRecord(None), opposite)
         return found._replace(is_mirrors=self._is_mirrors(found, stored))
 
     def _copied(self, found: GroupTranslation) -> GroupTranslation:
@@ -103,7 +110,26 @@ class GroupTranslator:
         held = self._held.get(found.target_partition)
         if translation is None and held is not None and held.first == held.end:
             translation = Translation(held.end, Accuracy.AHEAD if found.source_offset else Accuracy.EXACT)
+        if self._is_premature(found, translation, position):
+            translation = None
         return found._replace(position=position, translation=translation)
+
+    def _has_no_copies(self, partition: TopicPartition) -> bool:
+        position = self._map.position(partition)
+        return position is None or position.target_offset == self._map.first_target_offset(partition)
+
+    def _is_premature(
+        self, found: GroupTranslation, translation: Translation | None, position: CopyPosition | None
+    ) -> bool:
+        """Until the first record is copied, the target's partition may turn out to be another writer's. The offsets of
+        an empty source partition are translated, because no record may ever come."""
+        if translation is None or not self._has_no_copies(found.partition):
+            return False
+        if found.partition in self._mixed and found.inverted is None:
+            return True
+        held = self._source_held.get(found.partition)
+        has_records = held is not None and held.end > max(held.first, position.source_offset if position else 0)
+        return has_records and translation.accuracy is Accuracy.AHEAD
 
     def _is_current(self, found: GroupTranslation, position: CopyPosition) -> bool:
         """Whether the source's offset names a record of the log that was copied."""
@@ -157,11 +183,18 @@ class GroupTranslator:
             return found.target.offset in stored.written
         if self._opposite is None:
             return False
-        is_forward = found.translation is not None and found.translation.offset >= found.target.offset
-        if self._definition.has_prefix and not is_forward:
-            return False  # both mirrors run, so the target's offset may be the newer one
         first = self._map.first_target_offset(found.partition)
         return self._opposite.has_read(found.group, found.target_partition, found.target.offset, first)
+
+
+def _held(cluster: Cluster, wanted: Mapping[str, Sequence[int]], deadline: Deadline) -> dict[TopicPartition, Range]:
+    offsets = edges(cluster, wanted, deadline)
+    return {
+        (topic, number): Range(first, end)
+        for topic in wanted
+        for number, (first, end) in enumerate(zip(offsets.first.of(topic), offsets.end.of(topic), strict=False))
+        if first is not None and end is not None
+    }
 
 
 def _topic_ids(cluster: Cluster, topics: Iterable[str], deadline: Deadline) -> dict[str, bytes]:

@@ -226,6 +226,24 @@ def test_a_failover_waits_for_an_open_transaction_but_not_for_its_marker(case: C
     assert case.committed() >= 7
 
 
+@pytest.mark.parametrize("has_offset", [True, False])
+def test_a_failover_waits_for_offsets_in_an_open_transaction(case: Case, has_offset: bool) -> None:
+    if has_offset:
+        case.commit(case.source, 4)
+    case.copy()
+    producer = case.begin()
+    with _consumer(case.source, case.name) as consumer:
+        offsets = [TopicPartition(case.name, 0, 8)]
+        producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), PATIENCE_S)
+    with pytest.MonkeyPatch.context() as patched:
+        patched.setattr(catch_up, "Deadline", lambda timeout_s: Deadline(0))
+        refused = case.logctl("failover", *QUIET, "-y", code=1)
+    assert f"an open transaction on the source has offsets of group {case.name}" in refused.err
+    producer.commit_transaction(PATIENCE_S)
+    case.logctl("failover", *QUIET, "-y")
+    assert case.next_value() == b"v8"
+
+
 def test_a_record_that_arrives_while_the_mirror_is_fenced_keeps_the_mirror_active(
     case: Case, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -306,9 +324,17 @@ def test_groups_with_members_or_own_offsets_on_the_target_are_not_moved(case: Ca
         case.commit(case.target, 1, group)
         case.commit(case.source, 8, group)
     dead_member(case.target.address, active, case.name)
+    case.copy()
+    assert f"group {own} is not moved: the target has offsets" in run_command(
+        "mirror", "status", case.name, "--to", case.target.address
+    ).err
+    refused = case.logctl("failover", *QUIET, "-y", code=1)
+    assert f"group {own} is not moved: the target has offsets" in refused.err
+    assert "--exclude-group" in refused.err
+    assert not case.is_failed_over
+    case.pair.run_once(*case.options, "--exclude-group", own)
     done = case.logctl("failover", *QUIET, "-y")
     assert f"group {active} is not moved: it has members on the target" in done.err
-    assert f"group {own} is not moved in {case.name}-0" in done.err
     assert (case.committed(active), case.committed(own)) == (1, 1)
 
 

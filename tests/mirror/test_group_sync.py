@@ -21,10 +21,11 @@ from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_offsets import OffsetAndMetadata, commit_offsets, fetch_offsets
 from logctl.mirror.group_records import group_records
 from logctl.mirror.group_sync import GroupActiveOnTarget, commit_groups, plan_groups
+from logctl.mirror.instance_status import InstanceStatus, PartitionStatus, status_records
 from logctl.mirror.mirror_maker_records import checkpoint_record
 from logctl.mirror.offset_map import Accuracy, OffsetTranslator
 from logctl.mirror.positions import PositionLog, read_positions
-from logctl.mirror.progress import CopyPosition, OffsetRun
+from logctl.mirror.progress import CopyPosition, OffsetRun, PartitionStop, StopCause
 from logctl.services.mirror.group_follower import GroupFollower
 
 pytestmark = pytest.mark.integration
@@ -36,7 +37,11 @@ def patience():
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory):
-    with cluster_pair(tmp_path_factory.mktemp("pair")) as pair:
+    authorizer = {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true",
+    }
+    with cluster_pair(tmp_path_factory.mktemp("pair"), authorizer) as pair:
         yield pair
 
 
@@ -318,3 +323,87 @@ def test_with_prefixes_offsets_on_the_copy_return_to_the_original_without_an_ech
     for mirror in forward, back:
         mirror.follow()
     assert committed(forward.source, "both", "both") == 29
+
+
+class BothDirections:
+    """A group reads a topic on a, or its copy on b. Offsets 20 to 29 on a are 10 to 19 on b."""
+
+    def __init__(self, mirror_of, pair, stack, topic):
+        self.forward = forward = mirror_of(topic, aliases=(f"a-{topic}", f"b-{topic}"), has_prefix=True)
+        self.back = Direction(stack, pair.back, topic, (f"b-{topic}", f"a-{topic}"), has_prefix=True)
+        self.places = {"a": (forward.source, topic, topic), "b": (forward.target, topic, forward.copy)}
+
+    def after(self, **offsets):
+        """The offsets on a and b, after these commits and two rounds of each mirror."""
+        for side, offset in offsets.items():
+            commit(*self.places[side], offset)
+        for mirror in (self.back, self.forward) * 2:
+            mirror.follow()
+        return tuple(committed(*place) for place in self.places.values())
+
+    def reported(self):
+        return [problem.problem for mirror in (self.forward, self.back) for problem in mirror.follower.unmoved]
+
+
+def test_with_prefixes_a_group_moves_back_and_forth_and_keeps_its_resets(mirror_of, pair, stack):
+    both = BothDirections(mirror_of, pair, stack, "forth")
+    for offset in range(21, 27, 2):
+        assert both.after(a=offset) == (offset, offset - 10)
+        assert both.after(b=offset - 9) == (offset + 1, offset - 9)
+    assert both.after(a=27, b=18) == (28, 18)
+    assert both.reported() == []
+    assert both.after(a=27) == (27, 18)
+    assert both.reported() == ["group forth is not moved: the target has offsets that the mirror did not write"]
+    assert both.after(a=29) == (29, 19)
+    assert both.after(a=3) == (3, 3)
+    assert both.after(a=1, b=5) == (1, 5)
+
+
+def test_with_prefixes_unrelated_groups_of_one_name_keep_their_offsets(mirror_of, pair, stack):
+    assert BothDirections(mirror_of, pair, stack, "twins").after(a=3, b=4) == (3, 4)
+
+
+def test_the_mirror_recognises_its_offsets_in_a_topic_that_was_left_out_for_a_while(mirror_of):
+    mirror = mirror_of("pause")
+    commit(mirror.source, "pause", "pause", 2)
+    mirror.follow()
+    without = mirror.definition._replace(excluded_topics=("pause",))
+    assert GroupFollower(mirror.source, mirror.target, without).run_once(patience()) == []
+    commit(mirror.source, "pause", "pause", 6)
+    mirror.follow()
+    assert committed(mirror.target, "pause", "pause") == 6
+
+
+def test_no_offset_is_committed_before_the_first_record_is_copied(pair, stack):
+    mirror = Direction(stack, pair, "first")
+    for side in pair:
+        side.create("first")
+    commit(mirror.source, "first", "first", 0)
+    assert mirror.outcomes() == [("move", (0, Accuracy.EXACT))]
+    pair.source.fill("first", 3)
+    commit(mirror.source, "first", "first", 2)
+    assert mirror.outcomes() == [("not_translated", None)]
+    mirror.store(0, 0)
+    assert mirror.outcomes() == [("not_translated", None)]
+    commit(mirror.source, "first", "first", 0)
+    stopped = {mirror.partition: PartitionStatus(stop=PartitionStop(StopCause.FOREIGN_RECORDS, "", ""))}
+    entries = status_records(InstanceStatus("one", now_ms(), partitions=stopped))
+    ControlWriter(mirror.target, mirror.name).write(list(entries.items()), patience())
+    assert mirror.outcomes() == [("not_translated", None)]
+
+
+@pytest.mark.parametrize(("side", "right"), [("source", "Describe"), ("target", "Read")])
+def test_denied_groups_are_one_problem_with_the_side_and_the_right(mirror_of, pair, side, right):
+    topic = f"denied-{side}"
+    mirror = mirror_of(topic)
+    for group in f"{topic}-1", f"{topic}-2":
+        commit(mirror.source, group, topic, 2)
+    mirror.follow()
+    for group in f"{topic}-1", f"{topic}-2":
+        grant = "acl", "grant", "--principal", "User:other", "--operation", "read", "--group", group, "--yes"
+        getattr(pair, side).logctl(*grant)
+    [problem] = mirror.follower.run_once(patience())
+    assert problem.problem == f"the {side} denies access to groups {topic}-1, {topic}-2"
+    assert f"grant {right} on" in problem.advice
+    without = mirror.definition._replace(excluded_groups=(f"{topic}-*",))
+    assert GroupFollower(mirror.source, mirror.target, without).run_once(patience()) == []

@@ -9,6 +9,7 @@ from logctl.admin.changes.executor import Progressed
 from logctl.admin.listings.cells import counted
 from logctl.admin.mirrors.backlog import first_with_records
 from logctl.admin.mirrors.finding import FoundMirror
+from logctl.admin.mirrors.groups import groups_in_transactions
 from logctl.admin.mirrors.partition_progress import (
     LogBounds,
     Positions,
@@ -24,6 +25,7 @@ from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import Cancelled, LogctlError, OperationFailed
 from logctl.mirror.control import ControlReader, MirrorControl, running_instances
+from logctl.mirror.group_offsets import named_groups
 from logctl.mirror.offset_map import OffsetTranslator
 from logctl.mirror.progress import PartitionStop, StopCause
 
@@ -110,6 +112,9 @@ class CatchUp:
         if unstable := next((one for one, bounds in logs.bounds.items() if bounds.stable < bounds.end), None):
             pending = f"a transaction is open in {partition_label(unstable)} on the source"
             hint = "end the transaction; `logctl txn producers --open` on the source shows its producer"
+        elif not pending and (groups := groups_in_transactions(self._source, mirror.definition, logs.bounds, deadline)):
+            pending = f"an open transaction on the source has offsets of {named_groups(groups)}"
+            hint = "end the transaction; `logctl txn list` on the source shows it"
         lag = sum(end - start for start, end in spans.values())
         return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), warnings)
 

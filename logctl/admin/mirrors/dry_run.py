@@ -20,7 +20,7 @@ from logctl.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.mirror.acls import plan_acls
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.group_offsets import fetch_offsets, group_states, has_members
+from logctl.mirror.group_offsets import explain_denials, fetch_offsets, group_states, has_members
 from logctl.mirror.group_rules import is_followed
 from logctl.mirror.positions import read_positions
 from logctl.mirror.progress import CopyPosition
@@ -188,6 +188,7 @@ def _groups(
 ) -> tuple[list[str], list[str]]:
     states = group_states(source, lambda group: is_followed(plan.definition, group), failures, deadline)
     offsets = fetch_offsets(source, sorted(states), failures, deadline)
+    explain_denials(failures, "source")
     groups = {group for group, found in offsets.items() if any(topic in plan.topics for topic, _ in found)}
     on_target = group_states(target, groups.__contains__, failures, deadline) if groups else {}
     return sorted(groups), sorted(group for group, state in on_target.items() if has_members(state))

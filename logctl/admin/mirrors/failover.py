@@ -35,6 +35,7 @@ from logctl.client.routing import Cluster
 from logctl.durations import parse_duration_s
 from logctl.errors import DeadlineExceeded, Unreachable, UsageError
 from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.group_rules import unmoved_groups
 from logctl.mirror.group_sync import GroupsPlan, plan_groups
 
 _QUIET_PERIOD: Final = "2s"
@@ -67,7 +68,7 @@ class FailOverMirror(NamedTuple):
         warnings = _loss_warnings(session, mirror) if source is None else []
         warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
         if source is not None and stage is FailoverStage.ACTIVE:
-            refuse_groups(name, groups)
+            refuse_groups(name, groups, is_copied=False)
             warnings += CatchUp(source, target, mirror).check(deadline).warnings
             warnings += [*mirror_problems(mirror.control), *wait_for_last_changes(session, source, mirror.definition)]
         stops = () if stage is FailoverStage.STOPPED else (self._stop_step(arguments),)
@@ -101,8 +102,9 @@ def source_for_failover(
         ) from error
 
 
-def refuse_groups(name: str, groups: GroupsPlan) -> None:
-    """Raises unless the offsets of all groups on the source are known, and are final."""
+def refuse_groups(name: str, groups: GroupsPlan, *, is_copied: bool = True) -> None:
+    """Raises unless the offsets of all groups on the source are known, are final, and can be moved. `is_copied` as for
+    `unmoved_groups`."""
     for failure in groups.failures.values():
         raise failure
     if active := sorted({one.group for one in groups.translations if one.is_active_on_source}):
@@ -111,6 +113,8 @@ def refuse_groups(name: str, groups: GroupsPlan) -> None:
             f"cannot fail over mirror {name}: {subject} members on the source",
             "stop these consumers first, or leave their groups out with `logctl mirror run --exclude-group`",
         )
+    for _, problem, advice in unmoved_groups(groups.translations, is_copied=is_copied):
+        raise FailoverRefused(f"cannot fail over mirror {name}: {problem}", advice)
 
 
 def _joined(title: str, plans: Sequence[Plan]) -> Plan:

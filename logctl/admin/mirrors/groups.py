@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from collections.abc import Collection, Iterable, Sequence
+from functools import partial
+from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import Session
+from logctl.admin.groups.pending import pending_offsets
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text
@@ -13,12 +15,19 @@ from logctl.admin.mirrors.finding import find_mirror, reachable_source
 from logctl.admin.mirrors.listing import MIRROR_GROUPS, ListedMirrorGroup
 from logctl.admin.mirrors.partition_progress import partition_label
 from logctl.admin.wording import listed
-from logctl.client.deadline import now_ms
+from logctl.client.deadline import Deadline, now_ms
+from logctl.client.positions import TopicPartition, by_topic
+from logctl.client.routing import Cluster
 from logctl.errors import OperationFailed, UsageError
 from logctl.mirror.control import MirrorControl
+from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.group_offsets import fetch_offsets, group_states
+from logctl.mirror.group_rules import is_followed
 from logctl.mirror.group_sync import GroupTranslation, GroupVerdict, plan_groups
 from logctl.mirror.offset_map import Accuracy
 from logctl.mirror.selection import matches
+
+_GROUPS_AT_ONCE: Final = 50
 
 
 def mirror_groups(
@@ -66,6 +75,22 @@ def by_group(translations: Iterable[GroupTranslation]) -> dict[str, list[GroupTr
     for one in translations:
         groups.setdefault(one.group, []).append(one)
     return groups
+
+
+def groups_in_transactions(
+    source: Cluster, definition: MirrorDefinition, partitions: Collection[TopicPartition], deadline: Deadline
+) -> set[str]:
+    """The mirrored groups for which an open transaction has sent offsets. Each partition must be asked for by name, so
+    a group with offsets is asked only for its topics. Groups that cannot be read are left to `plan_groups`."""
+    groups = sorted(group_states(source, partial(is_followed, definition), {}, deadline))
+    numbers, found = by_topic(partitions), set[str]()
+    for start in range(0, len(groups), _GROUPS_AT_ONCE):
+        places = {
+            group: [(topic, number) for topic in by_topic(offsets) or numbers for number in numbers.get(topic, ())]
+            for group, offsets in fetch_offsets(source, groups[start : start + _GROUPS_AT_ONCE], {}, deadline).items()
+        }
+        found.update(group for group, _ in pending_offsets(source, places, deadline))
+    return found
 
 
 def is_movable(found: GroupTranslation) -> bool:

@@ -10,6 +10,7 @@ from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError
 from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.group_rules import unmoved_groups
 from logctl.mirror.group_sync import GroupActiveOnTarget, GroupsPlan, GroupSync
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.mirror.mirror_maker_records import MirrorMakerTopics
@@ -22,7 +23,8 @@ _SOURCE_PROBE_S: Final = 5.0
 class GroupFollower:
     """Runs on the leading instance, in one thread that owns both clusters. A new definition needs a new follower.
 
-    `is_leading` is asked before each write. `plan`: the last plan, as it was before its commit."""
+    `is_leading` is asked before each write. `plan`: the last plan, as it was before its commit. `unmoved`: the
+    groups of that plan that need an operator."""
 
     def __init__(
         self,
@@ -33,6 +35,7 @@ class GroupFollower:
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self.plan = GroupsPlan([], {})
+        self.unmoved: list[MirrorProblem] = []
         self._source = source
         self._sync = GroupSync(source, target, definition)
         self._topics = MirrorMakerTopics(target, definition)
@@ -63,6 +66,7 @@ class GroupFollower:
             errors.append(type(error)(f"the groups of the source cannot be read: {error.message}", error.hint))
             has_source = False
         self.plan = self._sync.plan(deadline, use_source=has_source)
+        self.unmoved = unmoved_groups(self.plan.translations, is_copied=False)
         errors += self.plan.failures.values()
         started_s = self._clock()
         renew = self._renewed_s is None or started_s - self._renewed_s >= _RENEWAL_S

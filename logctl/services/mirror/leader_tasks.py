@@ -116,6 +116,10 @@ class GroupMover:
             self._follower = definition, GroupFollower(*self._clusters, definition, self._may_move)
         return self._follower[1].run_once(deadline)
 
+    def unmoved(self) -> Sequence[MirrorProblem]:
+        """Of the last round. Any thread may call it."""
+        return self._follower[1].unmoved if self._follower else ()
+
     def verdicts(self) -> dict[str, set[GroupVerdict]]:
         """Of the last round, by group."""
         found: dict[str, set[GroupVerdict]] = {}

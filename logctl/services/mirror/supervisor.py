@@ -326,7 +326,7 @@ class MirrorSupervisor:
         errors = [explained(error, self._mirror) for error in (self._membership.error, self._worker.error) if error]
         problems = [MirrorProblem("instance", error.message, error.hint) for error in errors]
         if self._assignment is not None and self._assignment.is_leader:
-            problems += [*self._topics.problems, *self._groups.problems]
+            problems += [*self._topics.problems, *self._groups.problems, *self._mover.unmoved()]
         return problems
 
     def _report_problem(self) -> None:
