@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address, Call, Link, State, Traffic
 from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable, UsageError
@@ -68,6 +69,8 @@ class Client:
         self._traffic = Traffic()
         self.on_throttle: Callable[[Address, float], None] = lambda address, wait_s: None
         """Called when a request has to wait because of a quota, with the broker and the time."""
+        self.expected_cluster: ExpectedCluster | None = None
+        """Holds for the connections that are opened after it is set."""
 
     def __enter__(self) -> Client:
         return self
@@ -216,7 +219,7 @@ class Client:
         if link is not None and link.state is State.READY and not link.busy:
             link.notice_end()
         if link is None or link.state is State.CLOSED:
-            before, link = link, Link(address, self._client_id, self._access, self._traffic)
+            before, link = link, Link(address, self._client_id, self._access, self._traffic, self.expected_cluster)
             if before is not None:
                 # Its versions are assumed until the new connection has negotiated.
                 link.inherit(before)
@@ -259,6 +262,17 @@ class Client:
                 return
             for link in busy:
                 link.resume()
+
+
+def keeping_to(expected: ExpectedCluster, new_client: Callable[[], Client]) -> Callable[[], Client]:
+    """As `new_client`, but the clients send no call to another cluster."""
+
+    def new_checking_client() -> Client:
+        client = new_client()
+        client.expected_cluster = expected
+        return client
+
+    return new_checking_client
 
 
 def await_response(clients: Sequence[Client], wait_s: float) -> None:

@@ -7,11 +7,12 @@ What is sent and received is up to `ClientConversation` (wire/connection); a lin
 Nothing here blocks: `Client` watches the sockets of all links and calls `advance` on those that are ready, so that many
 brokers are asked at once and a silent one costs only its own answer.
 
-    RESTING -> CONNECTING -> SECURING -> NEGOTIATING -> AUTHENTICATING -> READY -> CLOSED
+    RESTING -> CONNECTING -> SECURING -> NEGOTIATING -> AUTHENTICATING -> IDENTIFYING -> READY -> CLOSED
 
 SECURING is the handshake of TLS (security/channel) and AUTHENTICATING the login with SASL (security/sasl/exchange),
 where the cluster's listeners require them. A login may hold for a while only (KIP-368): the link goes back to
-AUTHENTICATING in time, behind the calls that were sent and before those that were not.
+AUTHENTICATING in time, behind the calls that were sent and before those that were not. IDENTIFYING asks for the
+cluster's id, if the client expects a certain cluster (cluster_identity.py).
 
 A call that is not answered in time takes the link with it (`give_up`): Kafka answers in order, so whatever is asked
 after it on the same connection would wait behind an answer that may never come. The next call opens a new one.
@@ -34,6 +35,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from logctl import __version__
+from logctl.client.cluster_identity import ExpectedCluster
 from logctl.errors import AccessDenied, DeadlineExceeded, LogctlError, Unreachable
 from logctl.security.channel import WRITE_PARTS, Access, Channel, Secured
 from logctl.wire.api import API, API_VERSIONS
@@ -66,6 +68,7 @@ class State(Enum):
     SECURING = "securing"
     NEGOTIATING = "negotiating"
     AUTHENTICATING = "authenticating"
+    IDENTIFYING = "identifying"
     READY = "ready"
     CLOSED = "closed"
 
@@ -122,24 +125,27 @@ class Call:
 
 
 class _LoginCall(Call):
-    """A request of the login, which the link sends by itself."""
+    """A request of the login or for the cluster's id, which the link sends by itself."""
 
     __slots__ = ()
 
 
-_OPENING: Final = (State.CONNECTING, State.SECURING, State.NEGOTIATING, State.AUTHENTICATING)
+_OPENING: Final = (State.CONNECTING, State.SECURING, State.NEGOTIATING, State.AUTHENTICATING, State.IDENTIFYING)
 
 
 class Link:
     """A connection to the broker at `address`; see the module's theory of operation."""
 
-    def __init__(self, address: Address, client_id: str, access: Access, traffic: Traffic) -> None:
+    def __init__(
+        self, address: Address, client_id: str, access: Access, traffic: Traffic, expected: ExpectedCluster | None
+    ) -> None:
         self.address = address
         self.state = State.RESTING
         self.failure: LogctlError | None = None
         self.secured: Secured | None = None
         self._access = access
         self._traffic = traffic
+        self._unconfirmed = expected
         self._login: SaslExchange | None = None
         self._renew_at_s: float | None = None
         self._throttled_until_s = 0.0
@@ -351,9 +357,23 @@ class Link:
             self._begin_login()
 
     def _welcome(self) -> None:
-        self.state = State.READY
         self._answered = 0
-        self.resume()
+        if self._unconfirmed is None:
+            self.state = State.READY
+            self.resume()
+        else:
+            from logctl.wire.messages.metadata import MetadataRequest
+
+            self.state = State.IDENTIFYING
+            self._ask(MetadataRequest(topics=[]))
+
+    def _identified(self, call: Call) -> None:
+        assert self._unconfirmed is not None
+        self._unconfirmed.check(str(self.address), call.response.cluster_id)
+        self._unconfirmed = None
+        self._heed_throttle(call.response)
+        self._welcome()
+        self._answered = 1
 
     # -- logging in --------------------------------------------------------------------------------------------------
 
@@ -472,7 +492,9 @@ class Link:
             self._versions_answered()
             return
         call.response = answer.response
-        if isinstance(call, _LoginCall):
+        if self.state is State.IDENTIFYING:
+            self._identified(call)
+        elif isinstance(call, _LoginCall):
             self._login_answered(call)
         else:
             self._answered += 1

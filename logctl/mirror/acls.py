@@ -19,7 +19,7 @@ from logctl.mirror.control_json import ControlEntry, encode, reading
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.topic_plan import TopicsPlan
 from logctl.wire import errors
-from logctl.wire.access_control import ANY, AccessControlEntry
+from logctl.wire.access_control import ANY, AccessControlEntry, AclResource, PatternType
 from logctl.wire.messages.create_acls import AclCreation, CreateAclsRequest
 from logctl.wire.messages.delete_acls import DeleteAclsFilter, DeleteAclsRequest
 from logctl.wire.messages.describe_acls import DescribeAclsRequest
@@ -57,6 +57,9 @@ def plan_acls(
     groups = () if has_all_groups else _groups(source, deadline)
     wanted = translate_acls(definition, originals, topics.partitions.keys(), groups)
     made, listed = _stored(control, _MADE), _stored(control, _AT_FAILOVER)
+    outlived = topics.outlived_copies()
+    now = _unchanged_for(outlived, wanted.now, made)
+    wanted = wanted._replace(now=now, held_back=_unchanged_for(outlived, wanted.held_back, listed - now))
     # A held-back ALLOW must not be added without the DENYs, even if adding those has failed so far.
     at_failover = wanted.held_back | set(filter(is_deny, wanted.now))
     to_add = deny_first(wanted.now - present)
@@ -69,6 +72,18 @@ def plan_acls(
     to_delete = deny_first(made & present - wanted.now)
     held_back = deny_first(wanted.held_back - present)
     return AclsPlan(definition.name, to_add, to_delete, held_back, wanted.other_resources, records)
+
+
+def _unchanged_for(
+    topics: set[str], wanted: set[AccessControlEntry], before: set[AccessControlEntry]
+) -> set[AccessControlEntry]:
+    """`wanted`, but the ACLs that name one of `topics` stay as `before`. A DENY is added nevertheless."""
+
+    def names_topic(acl: AccessControlEntry) -> bool:
+        is_literal = (acl.resource_type, acl.pattern_type) == (AclResource.TOPIC, PatternType.LITERAL)
+        return is_literal and acl.resource_name in topics
+
+    return {acl for acl in wanted if is_deny(acl) or not names_topic(acl)} | set(filter(names_topic, before))
 
 
 def apply_acls(target: Cluster, plan: AclsPlan, deadline: Deadline) -> None:

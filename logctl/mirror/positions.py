@@ -22,7 +22,7 @@ from logctl.wire.records import NewRecord
 
 OPEN_TRANSACTION_PATIENCE_S: Final = 1.0
 _VERSION: Final = 0
-_FIXED: Final = struct.Struct(">B16s16sqqiqqqqIqI")
+_FIXED: Final = struct.Struct(">B16s16sqqiqqqqqIqI")
 """Version, the fields of CopyPosition, the map's generation and floor, and the size of the links in bytes."""
 
 

@@ -20,7 +20,8 @@ class CopyPosition(NamedTuple):
     `source_epoch` is the leader epoch of the last batch read, and `timestamp_ms` the highest timestamp of the last
     batch copied; both are -1 before the first batch. `updated_ms` is the time of the commit. `skipped` counts the
     source offsets that an operator has given up with `mirror resume`. `caught_up_ms` is kept for compacted sources:
-    the last time at which the source ended at or below `source_offset`, or else the start of the copy.
+    the last time at which the source ended at or below `source_offset`, or else the start of the copy; it is -1
+    before the first read. `source_checksum` is that of the source batch with the offset before `source_offset`, or -1.
     """
 
     source_topic_id: bytes
@@ -32,6 +33,7 @@ class CopyPosition(NamedTuple):
     updated_ms: int = -1
     skipped: int = 0
     caught_up_ms: int = -1
+    source_checksum: int = -1
 
 
 class StopCause(Enum):

@@ -44,7 +44,7 @@ def apply_topics(
     created = {topic.source for topic in plan.topics.values() if topic.is_new}
     _wait(target, plan, [topic for topic in plan.topics.values() if topic.is_new or topic.target in changed], deadline)
     _correct(target, plan, [topic for topic in plan.topics.values() if topic.source in created], deadline)
-    records = {name: _record(topic) for name, topic in plan.topics.items()}
+    records = {name: _record(topic, plan.stored.get(name)) for name, topic in plan.topics.items()}
     writer.write([topic_entry(*pair) for pair in records.items() if plan.stored.get(pair[0]) != pair[1]], deadline)
     return [_mirrored(topic) for topic in plan.topics.values()], plan.stops
 
@@ -126,8 +126,12 @@ def _has_values(settings: TopicSettings, wanted: Mapping[str, str]) -> bool:
     return all(same_value(settings.values.get(name, ""), value) for name, value in wanted.items())
 
 
-def _record(topic: PlannedTopic) -> StoredTopic:
-    return StoredTopic(None, {}) if topic.has_other_records else StoredTopic(topic.target_id, topic.settings.held_back)
+def _record(topic: PlannedTopic, before: StoredTopic | None) -> StoredTopic:
+    if topic.recreated is not None:
+        return (before or StoredTopic(None, {}))._replace(recreated=topic.recreated)
+    if topic.has_other_records:
+        return StoredTopic(None, {})
+    return StoredTopic(topic.target_id, topic.settings.held_back, topic.source_id)
 
 
 def _mirrored(topic: PlannedTopic) -> MirroredTopic:

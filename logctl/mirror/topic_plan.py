@@ -1,7 +1,8 @@
 """What must change on the target so that a mirror can copy its topics. Planning writes to neither cluster.
 
 A target topic with records that the mirror has not copied is never changed: the source's retention could delete
-those records. The target validates every change in advance, and a setting that it refuses is left out.
+those records. Nor is the copy of a source topic that was created again, until `mirror resume`. The target validates
+every change in advance, and a setting that it refuses is left out.
 """
 
 from __future__ import annotations
@@ -21,15 +22,17 @@ from logctl.mirror import topic_stops
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.positions import read_positions
-from logctl.mirror.progress import CopyPosition, PartitionStop
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.mirror.selection import is_never_copied, is_requested, is_selected, skip_reason
-from logctl.mirror.topic_records import StoredTopic, stored_topics
+from logctl.mirror.topic_records import RecreatedSource, StoredTopic, stored_topics
 from logctl.mirror.topic_requests import CreatedTopic, TopicCreation, change_settings, create_topics, read_settings
-from logctl.mirror.topic_settings import SettingsPlan, TopicSettings, harm_to_copies, plan_settings
+from logctl.mirror.topic_settings import SettingsPlan, TopicSettings, deleting_changes, harm_to_copies, plan_settings
 from logctl.mirror.way_back import OppositeMirror, first_positions, opposite_mirrors
 from logctl.wire import errors
+from logctl.wire.primitives import ZERO_UUID
 
 _HAS_OTHER_RECORDS: Final = "the mirror does not change a topic that has other records"
+_AWAITS_RESUME: Final = "the source topic was created again, and its settings follow after `logctl mirror resume`"
 _REFUSED_VALUE: Final = ("INVALID_CONFIG", "POLICY_VIOLATION", "INVALID_REQUEST")
 
 _Validation = Callable[[Mapping[str, Mapping[str, str]]], Mapping[str, LogctlError]]
@@ -51,6 +54,7 @@ class PlannedTopic:
     target_settings: TopicSettings = field(default_factory=lambda: TopicSettings({}))
     settings: SettingsPlan = field(default_factory=lambda: SettingsPlan({}, {}, {}))
     has_other_records: bool = False
+    recreated: RecreatedSource | None = None
 
     @property
     def is_new(self) -> bool:
@@ -77,6 +81,12 @@ class TopicsPlan:
     problems: list[str] = field(default_factory=list)
     forgotten: list[str] = field(default_factory=list)
     opposite: list[OppositeMirror] = field(default_factory=list)
+
+    def outlived_copies(self) -> set[str]:
+        """The target topics whose original was deleted, or was created again and awaits `mirror resume`."""
+        deleted = [name for name, stop in self.stops.items() if stop.cause is StopCause.SOURCE_DELETED]
+        recreated = [name for name, topic in self.topics.items() if topic.recreated is not None]
+        return set(map(self.definition.target_topic, (*deleted, *recreated)))
 
     def stop(self, topic: str, stop: PartitionStop) -> None:
         self.topics.pop(topic, None)
@@ -177,14 +187,18 @@ class _TopicPlanner:
 
     def _read_source(self, selected: list[Any]) -> None:
         settings = read_settings(self._source, [topic.name for topic in selected], self._deadline)
+        # Settings are read by name, so they may be those of a topic that was created again meanwhile.
+        latest = self._source.refresh(self._deadline, list(settings)).topics
+        ids = {topic.name: topic.topic_id for topic in latest if topic.partitions}
         for topic in selected:
             name, found = topic.name, settings.get(topic.name)
             if isinstance(found, LogctlError):
                 self._plan.stop(name, topic_stops.refused(found, "DescribeConfigs", name, "source"))
             elif found is not None:
                 replicas = min(len(partition.replica_nodes) for partition in topic.partitions)
+                topic_id = ids.get(name, topic.topic_id)
                 self._plan.topics[name] = PlannedTopic(
-                    name, self._definition.target_topic(name), topic.topic_id, len(topic.partitions), replicas, found
+                    name, self._definition.target_topic(name), topic_id, len(topic.partitions), replicas, found
                 )
 
     def _read_target(self, missing: list[str]) -> None:
@@ -250,7 +264,7 @@ class _TopicPlanner:
     def _plan_existing(self, topics: list[PlannedTopic]) -> None:
         for topic in topics:
             topic.settings = plan_settings(topic.source_settings, topic.target_settings, is_new=False)
-            if not topic.has_other_records:
+            if self._hold_if_recreated(topic) or not topic.has_other_records:
                 continue
             topic.settings.left_out.update(dict.fromkeys(topic.settings.changes, _HAS_OTHER_RECORDS))
             topic.settings.changes.clear()
@@ -262,6 +276,31 @@ class _TopicPlanner:
         self._validate(
             topics, lambda changes: change_settings(self._target, changes, self._deadline, validate_only=True)
         )
+
+    def _hold_if_recreated(self, topic: PlannedTopic) -> bool:
+        """Leave the copy of an earlier source topic as it is, until the stops of all partitions are accepted."""
+        stored = self._plan.stored.get(topic.source)
+        if topic.source_id in (ZERO_UUID, stored and stored.source_id):
+            return False
+        partitions = [(topic.source, number) for number in range(min(topic.partitions, topic.target_partitions))]
+        copied = [partition for partition in partitions if partition in self._positions]
+        if not any(self._awaits_resume(topic, partition) for partition in copied):
+            return False
+        changes = topic.settings.changes
+        topic.recreated = RecreatedSource(topic.source_id, deleting_changes(topic.target_settings.values, changes))
+        topic.settings = SettingsPlan({}, {}, dict.fromkeys(changes, _AWAITS_RESUME))
+        if (count := copied[-1][1] + 1) < topic.partitions:
+            topic.partitions = count
+            self._plan.stops[topic.source] = topic_stops.partitions_await_resume(topic.source)
+        return True
+
+    def _awaits_resume(self, topic: PlannedTopic, partition: TopicPartition) -> bool:
+        position, accepted = self._positions[partition], self._control.acceptances.get(partition)
+        if position.source_topic_id in (ZERO_UUID, topic.source_id) or position.target_topic_id != topic.target_id:
+            return False
+        if accepted is None or accepted.resumed is None or accepted.cause is not StopCause.SOURCE_RECREATED:
+            return True
+        return accepted.resumed.source_topic_id != topic.source_id
 
     def _plan_new(self, topics: list[PlannedTopic]) -> None:
         """A validated creation without settings reports the target's defaults."""

@@ -104,6 +104,17 @@ def harm_to_copies(source: Mapping[str, str], target: Mapping[str, str]) -> str 
     return None
 
 
+def deleting_changes(present: Mapping[str, str], changes: Mapping[str, str]) -> dict[str, str]:
+    """The changes with which a topic would remove records that it keeps now."""
+    before, after = _words(present.get(_POLICY, "")), _words(changes.get(_POLICY, present.get(_POLICY, "")))
+    found = {_POLICY: changes[_POLICY]} if after - before else {}
+    for name in ("retention.ms", "retention.bytes") if "delete" in after else ():
+        kept = present.get(name, "-1") if "delete" in before else "-1"
+        if name in changes and _limit(changes[name]) < _limit(kept):
+            found[name] = changes[name]
+    return found
+
+
 def tombstone_retention_ms(values: Mapping[str, str]) -> int | None:
     """None if the topic is not compacted, or keeps tombstones for ever."""
     retention_ms = _number(values.get("delete.retention.ms", "-1"))

@@ -67,6 +67,15 @@ def source_deleted(topic: str, target_topic: str) -> PartitionStop:
     )
 
 
+def partitions_await_resume(topic: str) -> PartitionStop:
+    return PartitionStop(
+        StopCause.SOURCE_RECREATED,
+        f"topic {topic} was created again on the source with more partitions, which are added when the earlier "
+        "partitions are resumed",
+        f"run `logctl mirror resume {topic}`",
+    )
+
+
 def target_deleted(topic: str, target_topic: str, source_id: bytes, deleted_id: bytes) -> PartitionStop:
     """`resumed` only identifies the deleted topic: the new topic has no id yet."""
     return PartitionStop(

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 from support.scripted import ScriptedCluster
-from support.scripted_logs import ScriptedLogs
+from support.scripted_logs import ScriptedLogs, ScriptedPartition
 from support.source_logs import TOPIC, start_at
 from support.source_readings import Reading
 
@@ -16,12 +17,14 @@ from logctl.client.routing import Cluster
 from logctl.mirror.progress import StopCause
 from logctl.services.mirror.source_reader import SourceReader
 from logctl.wire import errors
+from logctl.wire.checksum import crc32c
 from logctl.wire.messages.fetch import FetchResponse
 from logctl.wire.messages.offset_for_leader_epoch import (
     EpochEndOffset,
     OffsetForLeaderEpochResponse,
     OffsetForLeaderTopicResult,
 )
+from logctl.wire.records import CRC_START, NewRecord, build_batch, read_header
 
 
 @pytest.fixture
@@ -128,3 +131,40 @@ def test_an_empty_response_below_the_end_skips_nothing(logs: ScriptedLogs, read:
     log.batches = withheld
     read.until_offset(3)
     assert values(read) == [b"a", b"b", b"c"]
+
+
+def test_other_records_behind_a_new_connection_are_a_truncation(logs: ScriptedLogs, read: Reading) -> None:
+    answer_epochs(logs, 4, 9)
+    read.until_offset(3)
+    restored = ScriptedPartition()
+    for value in (b"a", b"x", b"y", b"z"):
+        restored.add(value, leader_epoch=4)
+    read.reader.pause([("t", 0)])
+    read.until(lambda: not read.cluster.client.silent_s)
+    logs.partitions[0] = restored
+    logs.cluster.brokers[1].hang_up()
+    read.reader.resume([("t", 0)])
+    read.until(lambda: read.stops or read.last().next_offset > 3)
+    assert values(read) == [b"a", b"b", b"c"]
+    stop = read.until_stop()
+    assert (stop.cause, stop.resumed.source_offset) == (StopCause.SOURCE_TRUNCATED, 2)
+
+
+@pytest.mark.parametrize("change", ["none", "expired", "removed", "compacted", "damaged"])
+def test_reading_goes_on_unless_the_last_batch_is_another_batch(logs: ScriptedLogs, read: Reading, change: str) -> None:
+    log = logs.partitions[0]
+    checksum = read_header(log.batches[0]).crc
+    log.add(b"d", leader_epoch=4)
+    if change in ("expired", "removed"):
+        log.first = 3 if change == "expired" else 0
+        del log.batches[0]
+    elif change == "compacted":
+        log.batches[0] = batch = build_batch([NewRecord(None, b"a")], base_offset=0)
+        struct.pack_into(">i", batch, 23, 2)  # the last offset delta stays
+        struct.pack_into(">I", batch, CRC_START - 4, crc32c(batch[CRC_START:]))
+    elif change == "damaged":
+        log.batches[0][-1] ^= 1
+    read.reader.seek(("t", 0), start_at(3)._replace(source_checksum=checksum))
+    read.until(lambda: read.stops or values(read))
+    assert (values(read), read.stops) == ([b"d"], [])
+    assert read.last().checksum == read.last().batches[-1].source_checksum == read_header(log.batches[-1]).crc

@@ -118,7 +118,7 @@ def test_deleted_records_stop_a_copy_that_has_begun_but_not_a_new_copy(source: M
     with reading(source, "expired") as read:
         read.until_offset(10)
         assert [record.offset for record in read.records()] == [6, 7, 8, 9]
-    with reading(source, "expired", lambda position: position._replace(updated_ms=1)) as read:
+    with reading(source, "expired", lambda position: position._replace(updated_ms=1, caught_up_ms=1)) as read:
         stop = read.until_stop()
         assert (stop.cause, stop.resumed.source_offset, stop.resumed.skipped) == (StopCause.RECORDS_EXPIRED, 6, 6)
         assert "offsets 0 to 5 of partition 0 of expired" in stop.problem

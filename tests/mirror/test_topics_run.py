@@ -7,8 +7,10 @@ from collections.abc import Iterator
 
 import pytest
 from support.command_runner import CommandResult, run_command
-from support.mirrors import ClusterPair, MirrorSide, cluster_pair
+from support.mirrors import PATIENCE_S, ClusterPair, MirrorSide, cluster_pair
 from support.registry import avro_record, running_registry
+
+from logctl.client.deadline import Deadline
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
 
@@ -36,6 +38,14 @@ def dry_run(pair: ClusterPair, *options: str, code: int = 0) -> CommandResult:
 
 def planned(pair: ClusterPair, *options: str) -> dict:
     return json.loads(dry_run(pair, *options, "-o", "json").out)
+
+
+def resume(pair: ClusterPair, name: str) -> str:
+    """Returns the preview."""
+    words = "mirror", "resume", name, "--mirror", name
+    preview = pair.target.logctl(*words, "--dry-run")
+    pair.target.logctl(*words, "--yes")
+    return preview.out + preview.err
 
 
 def operations(side: MirrorSide, topic: str) -> set[str]:
@@ -133,3 +143,38 @@ def test_a_deleted_copy_is_created_again_only_after_one_resume(pair: ClusterPair
     pair.target.logctl("mirror", "resume", "again", "--mirror", "again", "--yes")
     pair.run_once(*only("again"))
     pair.assert_equal("again")
+
+
+def test_a_source_topic_that_is_created_again_changes_its_copy_only_after_resume(pair: ClusterPair) -> None:
+    options, ann = (*only("reborn"), "--acls"), ("--principal", "User:ann", "--topic", "reborn", "--yes")
+
+    def copy() -> tuple[str | None, int, set[str]]:
+        with pair.target.cluster() as target:
+            partitions = len(target.refresh(Deadline(PATIENCE_S), ["reborn"]).topics[0].partitions)
+        return pair.target.admin.value("topic", "reborn", "retention.ms"), partitions, operations(pair.target, "reborn")
+
+    pair.source.create("reborn", 1, {"retention.ms": "-1"})
+    pair.source.fill("reborn", 3)
+    pair.source.logctl("acl", "grant", *ann, "--operation", "describe")
+    pair.run_once(*options)
+    pair.source.logctl("topic", "delete", "reborn", "--yes", "--force")
+    pair.source.logctl("acl", "revoke", *ann, "--force")
+    pair.source.create("reborn", 2, {"retention.ms": "9000000"})
+    pair.source.logctl("acl", "grant", *ann, "--operation", "read")
+    pair.source.fill("reborn", 2, 1)
+    pair.run_once(*options, code=1)
+    assert copy() == ("-1", 1, {"describe"})
+    assert "with retention.ms=9000000 the target will delete records of the earlier topic" in resume(pair, "reborn")
+    pair.run_once(*options)
+    assert copy() == ("9000000", 2, {"read"})
+
+
+def test_a_copy_behind_foreign_records_starts_at_the_first_record_of_a_trimmed_source(pair: ClusterPair) -> None:
+    for side in pair:
+        side.create("behind")
+        side.fill("behind", 5)
+    pair.source.logctl("topic", "trim", "behind", "--before-offset", "2", "--yes", "--force")
+    pair.run_once(*only("behind"), code=1)
+    preview = resume(pair, "behind")
+    assert "copied 3 records" in pair.run_once(*only("behind")).out
+    assert "continues at the source's first record" in preview

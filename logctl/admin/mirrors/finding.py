@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from logctl.admin.contexts.session import FrontEnd, Session, session_with
 from logctl.admin.contexts.target import approach, named_cluster
 from logctl.admin.wording import listed
+from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
@@ -104,8 +105,10 @@ def reachable_source(session: Session, mirror: FoundMirror, source: str | None) 
     patience = session.deadline.at_most(min(_CONNECT_S, session.deadline.left_s / 3))
     try:
         return source_cluster(session.cluster, mirror.definition, source, patience)
-    except OtherSourceCluster:
-        raise
+    except OtherSourceCluster as error:
+        if source is not None:
+            raise
+        reason = error.message
     except (AccessDenied, UsageError) as error:
         if source is not None:
             raise
@@ -140,3 +143,4 @@ def _check_cluster_id(cluster: Cluster, definition: MirrorDefinition, source: st
             f"cluster {definition.source_cluster_id}",
             "name the source with --from; if the source no longer exists, use --source-lost",
         )
+    cluster.client.expected_cluster = ExpectedCluster("source", cluster_id)

@@ -23,6 +23,7 @@ from logctl.mirror.control import ControlReader, ControlWriter, MirrorControl
 from logctl.mirror.control_json import stop_from_json, stop_to_json
 from logctl.mirror.positions import read_positions
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+from logctl.mirror.topic_records import stored_topics
 
 _EFFECTS: Final = {
     StopCause.TOMBSTONES_EXPIRED: "the copy may keep keys that were deleted on the source",
@@ -54,7 +55,10 @@ class ResumeMirror(NamedTuple):
         arguments = {
             "mirror": mirror.name,
             "stops": [[*partition, stop_to_json(stop)] for partition, stop in stops.items()],
-            "diff": [line for one, stop in stops.items() for line in _described(one, stop, positions.get(one))],
+            "diff": [
+                *(line for one, stop in stops.items() for line in _described(one, stop, positions.get(one))),
+                *_new_settings(mirror.control, stops),
+            ],
         }
         step = Step("mirror.resume", title, arguments, Risk.DESTRUCTIVE, resources)
         return PlannedMirrorChange(Plan(title, changes, (step,), notes, wants=Wants(looks=resources)))
@@ -103,13 +107,34 @@ def _stop_of(control: MirrorControl, partition: TopicPartition) -> PartitionStop
 
 def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPosition | None) -> list[str]:
     assert stop.resumed is not None
-    is_anew = stop.cause is StopCause.TARGET_RECREATED
+    is_unread = stop.cause is StopCause.FOREIGN_RECORDS and position is None and not stop.resumed.source_offset
+    is_anew = stop.cause is StopCause.TARGET_RECREATED or is_unread
     start = "the source's first record" if is_anew else f"source offset {stop.resumed.source_offset}"
     effects = [f"copying continues at {start}"]
     if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
         effects.append(f"the records of {counted(skipped, 'source offset')} are never copied")
     effects += [_EFFECTS[stop.cause]] if stop.cause in _EFFECTS else []
     return [f"{partition_label(partition)}: {stop.problem}", f"  {'; '.join(effects)}"]
+
+
+def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, PartitionStop]) -> list[str]:
+    """A line for each source topic that was created again."""
+    new_ids = {
+        topic: stop.resumed.source_topic_id
+        for (topic, _), stop in stops.items()
+        if stop.resumed and stop.cause is StopCause.SOURCE_RECREATED
+    }
+    stored, lines = stored_topics(control), []
+    for topic, topic_id in new_ids.items():
+        recreated = stored[topic].recreated if topic in stored else None
+        line = f"{topic}: once all partitions are resumed, the copy takes the new topic's settings"
+        if recreated is None or recreated.topic_id != topic_id:
+            line += "; the mirror has not read these settings yet, and they may delete the earlier topic's records"
+        elif recreated.deleting:
+            settings = ", ".join(f"{name}={value}" for name, value in recreated.deleting.items())
+            line += f"; with {settings} the target will delete records of the earlier topic"
+        lines.append(line)
+    return lines
 
 
 def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:

@@ -20,9 +20,10 @@ _CRC: Final = struct.Struct(">I")
 class OutgoingBatch:
     """`data` has base offset 0, consecutive offsets and the transactional bit. Its checksum is valid after `stamp`.
 
-    `source_epoch` is the leader epoch of the last record on the source."""
+    `source_epoch` is the leader epoch of the last record on the source, and `source_checksum` the checksum of that
+    record's batch there, or -1."""
 
-    __slots__ = ("count", "data", "max_timestamp_ms", "source_epoch", "source_runs")
+    __slots__ = ("count", "data", "max_timestamp_ms", "source_checksum", "source_epoch", "source_runs")
 
     def __init__(
         self, data: bytearray, count: int, source_runs: list[SourceRun], max_timestamp_ms: int, source_epoch: int
@@ -32,6 +33,7 @@ class OutgoingBatch:
         self.source_runs = source_runs
         self.max_timestamp_ms = max_timestamp_ms
         self.source_epoch = source_epoch
+        self.source_checksum = -1
 
     @property
     def first_offset(self) -> int:

@@ -190,6 +190,7 @@ def halves(batch: OutgoingBatch) -> list[OutgoingBatch]:
     rewrite = PartitionRewrite(0, sys.maxsize)
     for records in encode(rows, [0, batch.count // 2]):
         _append(rewrite, records, header.compression)
+    rewrite.batches[-1].source_checksum = batch.source_checksum
     return rewrite.batches
 
 

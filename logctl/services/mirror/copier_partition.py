@@ -55,7 +55,7 @@ class CopiedPartition(TargetLane):
 
         self.is_reading = False
         self.read_offset = UNKNOWN_OFFSET
-        self.read_epoch = -1
+        self.read_epoch = self.read_checksum = -1
         self.pending_stop: tuple[Callable[[CopyPosition], PartitionStop], StopOrigin] | None = None
         self._caught_up: list[tuple[int, int]] = []
         """Source offsets that were read and are not committed, each with its `caught_up_ms`."""
@@ -65,7 +65,7 @@ class CopiedPartition(TargetLane):
 
         self.runs: list[OffsetRun] = []
         self.gaps: list[tuple[int, int]] = []
-        self.last_epoch = -1
+        self.last_epoch = self.last_checksum = -1
         self.last_timestamp_ms = -1
         self.resumed: CopyPosition | None = None
 
@@ -91,7 +91,7 @@ class CopiedPartition(TargetLane):
         return f"partition {self.partition[1]} of {self.partition[0]} on the target"
 
     def note_read(self, read: SourceBatches, now_ms: int) -> None:
-        self.read_offset, self.read_epoch = read.next_offset, read.source_epoch
+        self.read_offset, self.read_epoch, self.read_checksum = read.next_offset, read.source_epoch, read.checksum
         self.source_end, self.source_seen_ms = read.stable_offset, now_ms
         if not self._caught_up or self._caught_up[-1][1] != read.caught_up_ms:
             self._caught_up.append((read.next_offset, read.caught_up_ms))
@@ -113,25 +113,27 @@ class CopiedPartition(TargetLane):
             self.gaps.append((start, base_offset))
         self.runs += batch.offset_runs(base_offset)
         self.last_epoch, self.last_timestamp_ms = batch.source_epoch, batch.max_timestamp_ms
+        self.last_checksum = batch.source_checksum
         return True
 
     def next_position(self, now_ms: int) -> CopyPosition:
         """The position that the open transaction stores. `updated_ms` always grows: it identifies the position."""
         old = self.position
-        source_id, target_id, source, target, epoch, timestamp_ms, _, skipped, caught_up_ms = self.resumed or old
+        source_id, target_id, source, target, epoch, timestamp_ms, _, skipped, caught_up_ms, _ = self.resumed or old
+        checksum = old.source_checksum if (source_id, source) == (old.source_topic_id, old.source_offset) else -1
         if caught_up_ms < 0 and source_id == old.source_topic_id:
             caught_up_ms = old.caught_up_ms
         if self.runs:
             last = self.runs[-1]
             source, target = last.source_offset + last.length, last.target_offset + last.length
-            epoch, timestamp_ms = self.last_epoch, self.last_timestamp_ms
+            epoch, timestamp_ms, checksum = self.last_epoch, self.last_timestamp_ms, self.last_checksum
         if not self.queue and self.read_offset > source:
-            source, epoch = self.read_offset, self.read_epoch
+            source, epoch, checksum = self.read_offset, self.read_epoch, self.read_checksum
         for offset, time_ms in self._caught_up:
             if offset <= source or caught_up_ms < 0:
                 caught_up_ms = time_ms
         times = timestamp_ms, max(now_ms, old.updated_ms + 1)
-        return CopyPosition(source_id, target_id, source, target, epoch, *times, skipped, caught_up_ms)
+        return CopyPosition(source_id, target_id, source, target, epoch, *times, skipped, caught_up_ms, checksum)
 
     def committed(self, position: CopyPosition) -> None:
         old, self.position = self.position, position

@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import Declined, LogctlError
+from logctl.errors import LogctlError
 from logctl.mirror.control import ControlWriter
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_rules import GroupVerdict
@@ -66,26 +66,15 @@ class LeaderTask:
         return self._shared.control.definition, self._shared.control.acceptances
 
 
-def check_source(source: Cluster, definition: MirrorDefinition, deadline: Deadline) -> None:
-    """Another cluster may have taken the source's address. Raises Declined."""
-    if (cluster_id := source.refresh(deadline).cluster_id) != definition.source_cluster_id:
-        raise Declined(
-            f"the source's address now leads to cluster {cluster_id}, not to cluster {definition.source_cluster_id}",
-            "check the address; a new cluster needs a mirror with another name",
-        )
-
-
 class TopicPublisher:
     """The round of topics, whose result all instances copy from."""
 
-    def __init__(self, source: Cluster, target: Cluster, follower: TopicFollower, shared: SharedControl) -> None:
-        self._source = source
+    def __init__(self, target: Cluster, follower: TopicFollower, shared: SharedControl) -> None:
         self._follower = follower
         self._shared = shared
         self._writer = ControlWriter(target, shared.control.name)
 
     def publish(self, definition: MirrorDefinition, deadline: Deadline) -> Sequence[MirrorProblem]:
-        check_source(self._source, definition, deadline)
         followed = self._follower.follow(definition, deadline)
         deadline = deadline.at_least(ROUND_TIMEOUT_S)  # a registry that is away may have used up the time
         control = self._shared.read(deadline)

@@ -4,10 +4,15 @@ Tombstones. The compaction that removes a key's earlier records keeps the key's 
 then on. A tombstone that the target needs is therefore still there until that time has passed since the copy started,
 or since the copy last reached an end of the source. After that time, a gap in the offsets may have held such a
 tombstone, and stops the partition.
+
+Another history. A source that was restored from a backup may have the same leader epochs and other records. When its
+log is in doubt, the Fetch therefore begins one offset early, and that batch must have the checksum that it had when it
+was read. A batch that retention or compaction has removed or changed proves nothing, and reading goes on.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from contextlib import suppress
 from itertools import takewhile
 from typing import Any, NamedTuple
@@ -21,7 +26,15 @@ from logctl.services.mirror import source_stops
 from logctl.services.mirror.batches_rewriter import BatchRewriter, DamagedRecords, OversizedRecord, PartitionRewrite
 from logctl.wire import compression
 from logctl.wire.errors import WireError
-from logctl.wire.records import HEADER_BYTES, BatchHeader, CorruptBatch, check_batch, iter_batches, read_header
+from logctl.wire.records import (
+    DELETE_HORIZON,
+    HEADER_BYTES,
+    BatchHeader,
+    CorruptBatch,
+    check_batch,
+    iter_batches,
+    read_header,
+)
 
 
 class _SeenEnd(NamedTuple):
@@ -31,7 +44,8 @@ class _SeenEnd(NamedTuple):
 
 class SourceCursor:
     """`checked_epoch`: the epoch of the leader whose log is known to hold all that was read; None before that check.
-    `is_new`: nothing was ever read, so the copy starts at the first record that the source has."""
+    `is_new`: nothing was ever read, so the copy starts at the first record that the source has.
+    `checksum`: of the batch with the offset before `offset`, or -1. `is_in_doubt`: that batch has to be compared."""
 
     def __init__(self, partition: TopicPartition, topic: MirroredTopic, position: CopyPosition) -> None:
         self.partition = partition
@@ -41,7 +55,9 @@ class SourceCursor:
         self.topic_id = position.source_topic_id
         self.stable_offset = -1
         self.caught_up_ms = position.caught_up_ms if position.caught_up_ms >= 0 else position.updated_ms
-        self.is_new = position.source_offset <= 0 and position.updated_ms < 0
+        self.is_new = position.source_offset <= 0 and (position.updated_ms < 0 or _is_unread(position))
+        self.checksum = position.source_checksum
+        self.is_in_doubt = False
         self.checked_epoch: int | None = None
         self.was_out_of_range = False
         self.missing_since_s: float | None = None
@@ -50,13 +66,36 @@ class SourceCursor:
         self._exceeded_watermark = -1
         self._lacks_tombstones = False
         self._epoch_before = self.epoch
+        self._headers: list[BatchHeader] = []
 
     @property
     def position(self) -> CopyPosition:
         """Without the times, which would make equal stops differ."""
         return self._assigned._replace(
-            source_offset=self.offset, source_epoch=self.epoch, updated_ms=-1, caught_up_ms=-1
+            source_offset=self.offset, source_epoch=self.epoch, updated_ms=-1, caught_up_ms=-1, source_checksum=-1
         )
+
+    @property
+    def fetch_offset(self) -> int:
+        return self.offset - 1 if self.is_in_doubt else self.offset
+
+    def doubt(self) -> None:
+        self.is_in_doubt = self.checksum >= 0 and self.offset > 0
+
+    def compare(self, answer: Any) -> PartitionStop | None:
+        """While in doubt, before `read`: the stop if `answer` shows another history. An answer without a batch leaves
+        the doubt. Raises WireError if the first batch is damaged; the answer must not be read then."""
+        self.is_in_doubt = False
+        batch = next(iter_batches(answer.records or b""), None)
+        if batch is None:
+            self.is_in_doubt = True
+        elif not is_message(batch):
+            header = check_batch(batch)
+            is_compacted = _has_gaps(header) or header.attributes & DELETE_HORIZON
+            if header.base_offset < self.offset and header.crc != self.checksum and not is_compacted:
+                self.is_in_doubt = True
+                return source_stops.replaced(self.partition, self.position, header.base_offset)
+        return None
 
     def note_end(self, requested_ms: int) -> None:
         """A response to a request sent at this time has confirmed `stable_offset`, and has been read."""
@@ -88,6 +127,11 @@ class SourceCursor:
         if fault is not None and fault.offset < self.offset:
             self.offset = fault.offset
             self.epoch = fault.source_epoch if fault.offset > rewrite.since else self._epoch_before
+        for batch in rewrite.batches:
+            batch.source_checksum = self._checksum_before(batch.next_offset)
+        if self.offset > rewrite.since:
+            self.checksum = self._checksum_before(self.offset)
+        self._headers = []
         if isinstance(fault, OversizedRecord):
             return source_stops.too_large(self.partition, self.position, self.topic, fault)
         if fault is not None:
@@ -95,6 +139,13 @@ class SourceCursor:
         if self._lacks_tombstones:
             return source_stops.tombstones_expired(self.partition, self.position, self.topic.delete_retention_ms or 0)
         return None
+
+    def _checksum_before(self, offset: int) -> int:
+        """Batches that were converted from an old message format have no leader epoch, and no lasting checksum."""
+        at = bisect_left(self._headers, offset, key=lambda header: header.base_offset) - 1
+        if at < 0 or self._headers[at].last_offset < offset - 1 or self._headers[at].leader_epoch < 0:
+            return -1
+        return self._headers[at].crc
 
     def _walk(self, answer: Any, rewriter: BatchRewriter, now_ms: int) -> None:
         retention_ms, since, total_bytes = self.topic.delete_retention_ms, self.offset, len(answer.records)
@@ -120,6 +171,7 @@ class SourceCursor:
                 codec = old_codec if header.leader_epoch < 0 and not header.compression else 0
                 rewriter.take(batch, header, is_alone=header.length == total_bytes, codec=codec)
             self.offset, self.epoch = next_offset, header.leader_epoch
+            self._headers.append(header)
 
     def _check_excess(self, header: BatchHeader, high_watermark: int) -> None:
         """Apache Kafka notes the high watermark before it reads the log, so a new batch may lie beyond it once. The
@@ -127,6 +179,11 @@ class SourceCursor:
         if high_watermark == self._exceeded_watermark:
             raise CorruptBatch(f"A record batch claims the offset {header.last_offset}, beyond the end of the log")
         self._exceeded_watermark = high_watermark
+
+
+def _is_unread(position: CopyPosition) -> bool:
+    """`mirror resume` may store a position before the first read."""
+    return position.caught_up_ms < 0 and position.timestamp_ms < 0
 
 
 def _has_gaps(header: BatchHeader) -> bool:

@@ -8,7 +8,8 @@ response, its outgoing batches and the next response exist at the same time. A b
 
 Before a partition is fetched from a leader, that leader must confirm that the epoch of the last batch read reaches the
 read position (KIP-320). Every Fetch names the leader's epoch, so each new leader is checked. This finds a truncation
-also after the log has grown again.
+also after the log has grown again. The check is repeated on each new connection, and the first Fetch after it compares
+the last batch read (`source_cursor.py`).
 
 An error delays only its partition, and the metadata is read again. Errors are retried without a time limit, and shown
 in `away`. The position moves only over batches that were received: an empty response never counts as a gap.
@@ -21,7 +22,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.client.deadline import Deadline, now_ms
-from logctl.client.link import Call, NotOffered
+from logctl.client.link import Call, Link, NotOffered
 from logctl.client.positions import TopicPartition, offsets_request
 from logctl.client.routing import METADATA_MAX_AGE_S, Cluster, Leader, leaderless, refusal
 from logctl.errors import LogctlError
@@ -33,6 +34,7 @@ from logctl.services.mirror.batches_rewriter import BatchRewriter
 from logctl.services.mirror.source_cursor import SourceCursor
 from logctl.services.mirror.source_session import SourceSession
 from logctl.wire import errors
+from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchRequest
 from logctl.wire.messages.offset_for_leader_epoch import (
     OffsetForLeaderEpochRequest,
@@ -66,7 +68,7 @@ class SourceBatches(NamedTuple):
     reported, and so is a change of `next_offset` or `stable_offset`.
 
     `next_offset` is behind the batches, and behind markers and aborted batches that follow them.
-    `caught_up_ms` belongs into the position at `next_offset`."""
+    `caught_up_ms` and `checksum` belong into the position at `next_offset`."""
 
     partition: TopicPartition
     batches: list[OutgoingBatch]
@@ -74,6 +76,7 @@ class SourceBatches(NamedTuple):
     source_epoch: int
     stable_offset: int
     caught_up_ms: int = -1
+    checksum: int = -1
 
 
 class SourceStopped(NamedTuple):
@@ -108,6 +111,7 @@ class _SourceLeader:
     def __init__(self) -> None:
         self.cursors: list[SourceCursor] = []
         self.session = SourceSession()
+        self.link: Link | None = None
         self.flight: _SourceFlight | None = None
         self.next_request_s = 0.0
 
@@ -290,6 +294,10 @@ class SourceReader:
             if not cursors:
                 continue
             address, client = self._cluster.address(node), self._cluster.client
+            if (link := client.connection(address)) is not leader.link:  # the broker may have restarted unnoticed
+                leader.link = link
+                for cursor in leader.cursors:
+                    cursor.checked_epoch = None
             if unchecked := self._unchecked(cursors):
                 call, cursors = client.submit(address, self._epochs_request(unchecked)), unchecked
             else:
@@ -309,6 +317,7 @@ class SourceReader:
         unchecked = {}
         for partition, cursor in cursors.items():
             if cursor.checked_epoch != (leader_epoch := self._routes[partition].epoch):
+                cursor.doubt()
                 if cursor.epoch < 0:
                     cursor.checked_epoch = leader_epoch
                 else:
@@ -384,7 +393,11 @@ class SourceReader:
             self._stop_truncated(cursor, end_offset, is_exact=False)
 
     def _stop_truncated(self, cursor: SourceCursor, end_offset: int, *, is_exact: bool) -> None:
-        """The response named the topic without its id, so the log may be that of a new topic."""
+        stop = source_stops.truncated(cursor.partition, cursor.position, end_offset, is_exact=is_exact)
+        self._stop_unless_recreated(cursor, stop)
+
+    def _stop_unless_recreated(self, cursor: SourceCursor, stop: PartitionStop) -> None:
+        """The response may have named the topic without its id, so the log may be that of a new topic."""
         try:
             [topic] = self._cluster.refresh(Deadline(_LOOKUP_S), [cursor.partition[0]]).topics
         except LogctlError as error:
@@ -393,7 +406,6 @@ class SourceReader:
         if topic.error_code:
             self._refused(cursor, topic.error_code)
             return
-        stop = source_stops.truncated(cursor.partition, cursor.position, end_offset, is_exact=is_exact)
         self._stop(cursor, self._check_topic(cursor, topic, has_partition=True) or stop)
 
     def _absorb_fetch(self, node: int, flight: _SourceFlight, response: Any) -> None:
@@ -426,6 +438,8 @@ class SourceReader:
                 out_of_range.append(cursor)
             elif answer.error_code:
                 self._refused(cursor, answer.error_code)
+            elif cursor.is_in_doubt and not self._passes_comparison(cursor, answer):
+                continue
             elif answer.records or answer.last_stable_offset != cursor.stable_offset:
                 read.append((cursor, cursor.read(answer, rewriter, time_ms)))
         rewriter.finish()
@@ -434,11 +448,20 @@ class SourceReader:
         self._note_success(flight)
         for (cursor, rewrite), stop in zip(read, stops, strict=True):
             if stop is None or cursor.offset > rewrite.since:
-                state = cursor.offset, cursor.epoch, cursor.stable_offset, cursor.caught_up_ms
+                state = cursor.offset, cursor.epoch, cursor.stable_offset, cursor.caught_up_ms, cursor.checksum
                 self._events.append(SourceBatches(cursor.partition, rewrite.batches, *state))
             if stop is not None:
                 self._stop(cursor, stop)
         return any(cursor.offset > rewrite.since for cursor, rewrite in read)
+
+    def _passes_comparison(self, cursor: SourceCursor, answer: Any) -> bool:
+        try:
+            stop = cursor.compare(answer)
+        except WireError:  # the next Fetch begins at the read position, and finds damage that matters
+            return False
+        if stop is not None:
+            self._stop_unless_recreated(cursor, stop)
+        return stop is None
 
     def _note_success(self, flight: _SourceFlight) -> None:
         """A partition that the response leaves out has not changed."""
@@ -460,7 +483,9 @@ class SourceReader:
         """The read position is outside the log. Beyond the end, the check of the epoch gives the exact offset."""
         beyond = []
         for cursor, first_offset in self._list_offsets(node, cursors, _EARLIEST):
-            if cursor.offset >= first_offset:
+            if cursor.is_in_doubt and cursor.offset == first_offset:
+                cursor.is_in_doubt = False
+            elif cursor.offset >= first_offset:
                 beyond.append(cursor)
             elif cursor.is_new:
                 cursor.offset = first_offset

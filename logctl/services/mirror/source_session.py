@@ -46,7 +46,7 @@ class SourceSession:
         changed = [
             cursor
             for partition, cursor in cursors.items()
-            if registered.get(partition) != (cursor, cursor.offset, cursor.checked_epoch)
+            if registered.get(partition) != (cursor, cursor.fetch_offset, cursor.checked_epoch)
         ]
         known = (one for one in changed if one.partition in registered)
         is_replaced = any(registered[one.partition].cursor is not one for one in known)
@@ -61,11 +61,11 @@ class SourceSession:
         topics: list[FetchTopic] = []
         for cursor in changed:
             name, number = cursor.partition
-            registered[cursor.partition] = _Registered(cursor, cursor.offset, cursor.checked_epoch)
+            registered[cursor.partition] = _Registered(cursor, cursor.fetch_offset, cursor.checked_epoch)
             if not topics or topics[-1].topic != name:
                 topics.append(FetchTopic(name, cursor.topic_id, []))
             epoch = -1 if cursor.checked_epoch is None else cursor.checked_epoch
-            topics[-1].partitions.append(FetchPartition(number, epoch, cursor.offset, -1, -1, max_bytes // 2))
+            topics[-1].partitions.append(FetchPartition(number, epoch, cursor.fetch_offset, -1, -1, max_bytes // 2))
         return FetchRequest(
             max_wait_ms=max_wait_ms,
             min_bytes=1,

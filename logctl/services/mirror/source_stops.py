@@ -62,6 +62,18 @@ def truncated(partition: TopicPartition, position: CopyPosition, end_offset: int
     )
 
 
+def replaced(partition: TopicPartition, position: CopyPosition, offset: int) -> PartitionStop:
+    """The last batch read is now another batch, which begins at `offset`."""
+    return PartitionStop(
+        StopCause.SOURCE_TRUNCATED,
+        f"{_named(partition)} has other records on the source than the mirror read there, as after a restore from a "
+        f"backup; the logs differ from offset {offset} on, or from an earlier one",
+        f"{_resume(partition)} to continue at offset {offset}, without the source's new records below that offset; "
+        "for a complete copy, delete the target topic first",
+        position._replace(source_offset=offset, source_epoch=-1),
+    )
+
+
 def deleted(partition: TopicPartition) -> PartitionStop:
     return PartitionStop(
         StopCause.SOURCE_DELETED,

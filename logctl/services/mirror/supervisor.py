@@ -14,6 +14,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Final, TypeVar
 
+from logctl.client.cluster_identity import ExpectedCluster
+from logctl.client.connections import keeping_to
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.client.topic_table import RecordsLost
@@ -75,7 +77,11 @@ def copy_once(service: Service, settings: MirrorSettings) -> PassResult:
 
 @contextmanager
 def _started(service: Service, settings: MirrorSettings) -> Iterator[MirrorSupervisor]:
-    service.wait_for_cluster()
+    """The instance keeps to the two clusters that answer first; `start` compares the source with the definition."""
+    target_id = service.wait_for_cluster().cluster_id
+    service.new_client = keeping_to(ExpectedCluster("target", target_id), service.new_client)
+    source = settings.source._replace(new_client=keeping_to(ExpectedCluster("source"), settings.source.new_client))
+    settings = settings._replace(source=source)
     with ExitStack() as connections:
         supervisor = MirrorSupervisor(service, settings, connections)
         try:
@@ -108,7 +114,7 @@ class MirrorSupervisor:
         self._reporter = StatusReporter(self._target, shared, timing.status_interval_s, service.log)
         source, target = self._clusters()
         follower = TopicFollower(source, target, mirror, settings.schemas.copy, partial(service.log, "topics"))
-        publisher = TopicPublisher(source, target, follower, shared)
+        publisher = TopicPublisher(target, follower, shared)
         self._mover = GroupMover(*self._clusters(), self._may_move)
         self._topics = LeaderTask("topics", publisher.publish, timing.topic_interval_s, shared)
         self._groups = LeaderTask("groups", self._mover.move, timing.group_interval_s, shared)

@@ -1,0 +1,24 @@
+"""The cluster that a client keeps to, also when another cluster takes over its addresses."""
+
+from __future__ import annotations
+
+from logctl.errors import Unreachable
+
+
+class ExpectedCluster:
+    """Each new connection asks for the cluster's id before it sends a call. Clients of several threads may share this
+    object. Without `cluster_id`, the first id that is reported becomes the expected id. `role` is for messages."""
+
+    def __init__(self, role: str, cluster_id: str | None = None) -> None:
+        self._role = role
+        self._cluster_id = cluster_id
+
+    def check(self, address: str, cluster_id: str | None) -> None:
+        """Raises Unreachable for another cluster: the expected cluster does not answer at this address."""
+        if self._cluster_id is None:
+            self._cluster_id = cluster_id
+        if cluster_id != self._cluster_id:
+            raise Unreachable(
+                f"{address}: is now cluster {cluster_id}, not the {self._role} cluster {self._cluster_id}",
+                f"make the {self._role} cluster reachable at this address again",
+            )
