@@ -8,10 +8,11 @@ from contextlib import contextmanager
 from typing import Any, Final, NamedTuple, TypeVar
 
 from logctl.errors import OperationFailed
-from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 
 VERSION: Final = 1
 _TOPIC_IDS: Final = ("source_topic_id", "target_topic_id")
+_UNMATCHED: Final = ("source_only", "target_only")
 
 _Tuple = TypeVar("_Tuple", bound=NamedTuple)
 ControlEntry = tuple[str, bytes | None]
@@ -64,5 +65,6 @@ def stop_to_json(stop: PartitionStop) -> dict[str, Any]:
 def stop_from_json(fields: Mapping[str, Any]) -> PartitionStop:
     resumed = None
     if (stored := fields["resumed"]) is not None:
+        stored = stored | {field: UnmatchedRecords(*stored[field]) for field in _UNMATCHED}
         resumed = from_fields(CopyPosition, stored | {field: bytes.fromhex(stored[field]) for field in _TOPIC_IDS})
     return PartitionStop(StopCause(fields["cause"]), fields["problem"], fields["advice"], resumed)

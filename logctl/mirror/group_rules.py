@@ -22,11 +22,14 @@ _LEFT_OUT: Final = ("console-consumer-", "__")
 class GroupVerdict(Enum):
     MOVE = "move"
     IN_SYNC = "in_sync"
+    INEXACT = "inexact"
+    """Only as an `outcome`: the target has a translation from which the group may read records again."""
     ACTIVE_ON_TARGET = "active_on_target"
     FOREIGN_OFFSET = "foreign_offset"
     """The target has another offset, which the mirror did not write."""
     NOT_TRANSLATED = "not_translated"
-    """The partition is not copied yet, or a topic was created again or truncated and the mirror was not resumed."""
+    """The partition is not copied yet, a topic was created again or truncated and the mirror was not resumed, or the
+    offset needs the map of a deleted mirror."""
 
 
 class GroupTranslation(NamedTuple):
@@ -72,6 +75,13 @@ class GroupTranslation(NamedTuple):
             is_equal = self.target.offset == self.translation.offset
             return GroupVerdict.IN_SYNC if is_equal else GroupVerdict.FOREIGN_OFFSET
         return GroupVerdict.IN_SYNC if self.target == (self.translation.offset, self.metadata) else GroupVerdict.MOVE
+
+    @property
+    def outcome(self) -> GroupVerdict:
+        """For reports: the verdict once the translation is committed."""
+        if self.translation is None or self.verdict not in (GroupVerdict.MOVE, GroupVerdict.IN_SYNC):
+            return self.verdict
+        return GroupVerdict.INEXACT if self.translation.accuracy is Accuracy.BEFORE_MAP else GroupVerdict.IN_SYNC
 
     def needs_commit(self, renew: bool) -> bool:
         """`renew`: also the mirror's unchanged offsets are committed, so that they do not expire."""

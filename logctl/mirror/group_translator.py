@@ -68,7 +68,7 @@ class GroupTranslator:
         opposite, self._opposite = self._opposite, None
         if source and (self._definition.reverses or self._definition.has_prefix):
             if opposite is None or opposite.read_definition(deadline) is None:
-                opposite = find_opposite(source, self._target.cluster_id, self._definition, deadline)
+                opposite = find_opposite(source, self._target, self._definition, deadline)
             if opposite is not None:
                 opposite.refresh(deadline)
             self._opposite = opposite
@@ -77,7 +77,7 @@ class GroupTranslator:
         """With its translation and the owner of the target's offset. None for an offset that is not this mirror's to
         move. Raises the errors of a lookup."""
         if original_topic(self._definition, found.partition[0]) is None:
-            found = self._copied(found)
+            found = self._copied(found, stored)
         elif self._source_ids is None:
             found = found._replace(translation=found.inverted)
         elif self._opposite is None:
@@ -94,7 +94,7 @@ class GroupTranslator:
             return in_both_directions(found, stored or GroupRecord(None), opposite)
         return found._replace(is_mirrors=self._is_mirrors(found, stored))
 
-    def _copied(self, found: GroupTranslation) -> GroupTranslation:
+    def _copied(self, found: GroupTranslation, stored: GroupRecord | None) -> GroupTranslation:
         position, generation = self._map.position(found.partition), self._map.generation(found.partition)
         if self._source_ids is not None:
             is_current = position is None or self._is_current(found, position)
@@ -104,10 +104,14 @@ class GroupTranslator:
         if position and not _is_same(position.target_topic_id, self._target_ids.get(found.target_partition[0])):
             return found._replace(position=position)
         translation = self._lookup(found, position) if position else None
+        held = self._held.get(found.target_partition)
         if not generation and (translation is None or translation.accuracy is Accuracy.BEFORE_MAP):
             inverted = found.inverted if self._source_ids is None else self._way_back(found, position)
+            if inverted is None and position and stored and stored.source_offset == found.source_offset:
+                inverted = stored.inverted  # from a map that has been deleted since
+            if self._definition.reverses and translation and (held is None or translation.offset > held.first):
+                translation = None  # the begin of this map may lie behind records that the group has not read
             found, translation = found._replace(inverted=inverted), inverted or translation
-        held = self._held.get(found.target_partition)
         if translation is None and held is not None and held.first == held.end:
             translation = Translation(held.end, Accuracy.AHEAD if found.source_offset else Accuracy.EXACT)
         if self._is_premature(found, translation, position):

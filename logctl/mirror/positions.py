@@ -15,14 +15,14 @@ from logctl.client.deadline import Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.mirror.names import positions_topic
-from logctl.mirror.progress import CopyPosition, OffsetRun
+from logctl.mirror.progress import CopyPosition, OffsetRun, UnmatchedRecords
 from logctl.mirror.run_tree import NewChunk, RunTail, RunTree, decode_levels, decode_runs, encode_levels
 from logctl.mirror.state_reader import NewestValues, UnreadableMirrorState
 from logctl.wire.records import NewRecord
 
 OPEN_TRANSACTION_PATIENCE_S: Final = 1.0
 _VERSION: Final = 0
-_FIXED: Final = struct.Struct(">B16s16sqqiqqqqqIqI")
+_FIXED: Final = struct.Struct(">B16s16sqqiqqqqq6qIqI")
 """Version, the fields of CopyPosition, the map's generation and floor, and the size of the links in bytes."""
 
 
@@ -34,7 +34,8 @@ class StoredPosition(NamedTuple):
 
     def encode(self) -> bytes:
         position, tree, levels = self
-        return _FIXED.pack(_VERSION, *position, tree.generation, tree.floor, len(levels)) + levels + tree.tail.encoded
+        fields = *position[:-2], *position.source_only, *position.target_only
+        return _FIXED.pack(_VERSION, *fields, tree.generation, tree.floor, len(levels)) + levels + tree.tail.encoded
 
 
 def position_key(partition: TopicPartition) -> bytes:
@@ -53,7 +54,8 @@ def decode_position(topic: str, key: bytes, value: bytes) -> StoredPosition:
         runs = decode_runs(encoded)
         source, target, length = runs[-1] if runs else (0, 0, 0)
         tail = RunTail(encoded, len(runs), source + length, target + length)
-        return StoredPosition(CopyPosition(*fields), RunTree(generation, floor, decode_levels(levels), tail), levels)
+        position = CopyPosition._make([*fields[:-6], UnmatchedRecords(*fields[-6:-3]), UnmatchedRecords(*fields[-3:])])
+        return StoredPosition(position, RunTree(generation, floor, decode_levels(levels), tail), levels)
     except (ValueError, struct.error) as error:
         raise UnreadableMirrorState(topic, f"the record with key {key!r} is invalid: {error}") from error
 

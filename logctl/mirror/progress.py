@@ -14,6 +14,20 @@ class OffsetRun(NamedTuple):
     length: int
 
 
+class UnmatchedRecords(NamedTuple):
+    """At most `records` records that only one cluster has, at its offsets from `first` and below `end`."""
+
+    first: int = 0
+    end: int = 0
+    records: int = 0
+
+    def joined(self, first: int, end: int, records: int) -> UnmatchedRecords:
+        if first >= end:
+            return self
+        first = min(first, self.first) if self.records else first
+        return UnmatchedRecords(first, max(end, self.end), self.records + max(1, records))
+
+
 class CopyPosition(NamedTuple):
     """Every committed source record below `source_offset` is on the target, below `target_offset`.
 
@@ -22,6 +36,9 @@ class CopyPosition(NamedTuple):
     source offsets that an operator has given up with `mirror resume`. `caught_up_ms` is kept for compacted sources:
     the last time at which the source ended at or below `source_offset`, or else the start of the copy; it is -1
     before the first read. `source_checksum` is that of the source batch with the offset before `source_offset`, or -1.
+
+    `source_only` are the records below `source_offset` that the target lacks after a `mirror resume`, and
+    `target_only` the reverse. A mirror that starts at this position in the other direction exchanges the two.
     """
 
     source_topic_id: bytes
@@ -34,10 +51,18 @@ class CopyPosition(NamedTuple):
     skipped: int = 0
     caught_up_ms: int = -1
     source_checksum: int = -1
+    source_only: UnmatchedRecords = UnmatchedRecords()
+    target_only: UnmatchedRecords = UnmatchedRecords()
+
+    def skipping_to(self, offset: int, epoch: int, count: int) -> CopyPosition:
+        """Without `count` source offsets before `offset`."""
+        lost = self.source_only.joined(self.source_offset, offset, count)
+        return self._replace(source_offset=offset, source_epoch=epoch, skipped=self.skipped + count, source_only=lost)
 
 
 class StopCause(Enum):
     RECORDS_EXPIRED = "records_expired"
+    RECORDS_LEFT_OUT = "records_left_out"
     TOMBSTONES_EXPIRED = "tombstones_expired"
     SOURCE_RECREATED = "source_recreated"
     SOURCE_TRUNCATED = "source_truncated"

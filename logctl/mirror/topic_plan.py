@@ -181,9 +181,23 @@ class _TopicPlanner:
                     plan.stop(name, topic_stops.name_too_long(name, definition.target_topic(name)))
                 else:
                     selected.append(topic)
-        named = [name for name in definition.topics if name in plan.skipped]
-        plan.problems += [f"topic {name} is not copied: {plan.skipped[name]}" for name in named]
+        self._report_skipped()
         return selected, missing
+
+    def _report_skipped(self) -> None:
+        """Topics that were asked for by name, and copies with a prefix on which the applications now write."""
+        plan = self._plan
+        ended = [mirror for mirror in plan.opposite if mirror.failed_over_ms and mirror.definition.has_prefix]
+        made_by = {name: mirror.definition.name for mirror in ended for name in mirror.copies}
+        for name, reason in plan.skipped.items():
+            if name in made_by:
+                plan.problems.append(
+                    f"topic {name} is not copied: mirror {made_by[name]} made it with --prefix, and such a mirror has "
+                    "no way back, so records from after its failover stay on the source; --exclude the topic, or "
+                    f"delete mirror {made_by[name]} on the source and copy the whole topic without --prefix"
+                )
+            elif name in self._definition.topics:
+                plan.problems.append(f"topic {name} is not copied: {reason}")
 
     def _read_source(self, selected: list[Any]) -> None:
         settings = read_settings(self._source, [topic.name for topic in selected], self._deadline)

@@ -6,14 +6,15 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from logctl.client.deadline import Deadline
-from logctl.client.positions import TopicPartition
+from logctl.client.partition_offsets import edges
+from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, UsageError
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.names import control_topic, mirror_names
 from logctl.mirror.positions import read_positions
-from logctl.mirror.progress import CopyPosition
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 from logctl.mirror.selection import is_selected
 from logctl.mirror.topic_records import stored_topics
 
@@ -79,7 +80,8 @@ def first_positions(
 ) -> dict[TopicPartition, CopyPosition]:
     """Where the way back starts: at the end of the mirror that it reverses. Empty for other mirrors.
 
-    A topic that the target no longer has, or has created again, is left out, and so is copied from its start."""
+    A topic that the target no longer has, or has created again, is left out, and so is copied from its start. The
+    source may have records before a first position that the target lacks: see `records_left_out`."""
     if definition.reverses is None:
         return {}
     control = read_control(source, definition.reverses, deadline)
@@ -89,7 +91,7 @@ def first_positions(
     ends = read_positions(source, definition.reverses, deadline, settled=True)
     topics = target.refresh(deadline, sorted({topic for topic, _ in ends})).topics
     topic_ids = {topic.name: topic.topic_id for topic in topics if topic.partitions}
-    return {
+    firsts = {
         (topic, number): CopyPosition(
             source_topic_id=end.target_topic_id,
             target_topic_id=end.source_topic_id,
@@ -98,7 +100,41 @@ def first_positions(
             timestamp_ms=end.timestamp_ms,
             updated_ms=failed_over_ms,
             caught_up_ms=failed_over_ms,
+            source_only=end.target_only,
+            target_only=end.source_only,
         )
         for (topic, number), end in ends.items()
         if topic_ids.get(topic) == end.source_topic_id
     }
+    if wanted := by_topic(partition for partition, first in firsts.items() if first.source_only.records):
+        source.refresh(deadline, wanted)
+        starts = edges(source, wanted, deadline).first
+        for topic in wanted:
+            for number, start in enumerate(starts.of(topic)):
+                if (first := firsts.get((topic, number))) and start is not None and start >= first.source_only.end:
+                    firsts[topic, number] = first._replace(source_only=UnmatchedRecords())
+    return firsts
+
+
+def records_left_out(partition: TopicPartition, first: CopyPosition) -> PartitionStop | None:
+    """The stop for a first position that lies behind records which only the source has."""
+    (topic, number), (start, end, records) = partition, first.source_only
+    if not records:
+        return None
+    return PartitionStop(
+        StopCause.RECORDS_LEFT_OUT,
+        f"on the source, partition {number} of {topic} has up to {records:,} record{'s' * (records > 1)} within "
+        f"offsets {start} to {end - 1} that the target lacks, after a `mirror resume` of an earlier mirror; this "
+        f"mirror starts behind them, at offset {first.source_offset}",
+        f"for a complete copy, stop the mirror and delete topic {topic} on the target, with any records that only the "
+        f"target has; or run `logctl mirror resume {topic}` to go on without the source's records at these offsets",
+        first._replace(skipped=records),
+    )
+
+
+def is_reversal(later: MirrorControl, earlier: MirrorControl) -> bool:
+    """Whether `later` started at the end of `earlier`, and not at that of a deleted mirror with the same name."""
+    if later.definition is None or earlier.definition is None or later.definition.reverses != earlier.name:
+        return False
+    earlier_ms, later_ms = earlier.phase.failed_over_ms, later.phase.failed_over_ms
+    return earlier_ms is not None and (later_ms is None or earlier_ms < later_ms)

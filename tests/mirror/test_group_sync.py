@@ -250,6 +250,9 @@ def test_an_offset_is_kept_within_the_log_of_the_target(mirror_of, pair):
     commit(mirror.source, "trimmed", "trimmed", 3)
     pair.target.admin.delete_before("trimmed", 0, 8)
     assert mirror.outcomes() == [("move", (8, Accuracy.BEFORE_MAP))]
+    mirror.follow()
+    listed = pair.target.logctl("mirror", "groups", mirror.name, "--from", pair.source.address).out
+    assert listed.split()[-1] == "inexact"
 
 
 def test_a_deleted_group_is_forgotten_when_the_target_has_lost_it_too(mirror_of, pair):
@@ -304,6 +307,28 @@ def test_the_way_back_replaces_the_offsets_that_groups_left_behind(mirror_of, pa
     back.follow()
     assert [committed(back.target, group, topic) for group in groups] == [25, 32, 32 if is_source_lost else 24]
     assert back.outcomes(has_source=False)[0] == ("in_sync", (25, Accuracy.EXACT))
+
+
+def test_a_second_migration_translates_through_the_first_map_or_does_not_move_the_group(mirror_of, pair, stack):
+    first = mirror_of("twice")
+    commit(first.source, "twice", "twice", 22)
+    first.fail_over()
+    back = Direction(stack, pair.back, "twice", ("b", "a"), reverses=first.name)
+    back.store(26, 35, (21, 30, 5))
+    back.fail_over()
+    commit(first.source, "twice", "twice", 25)
+    second = Direction(stack, pair, "twice", ("c", "b"), reverses=back.name)
+    second.store(38, 29, (36, 27, 2))
+    second.follow()
+    assert second.outcomes() == [("in_sync", (15, Accuracy.EXACT))]
+    pair.target.logctl("mirror", "delete", first.name, "--yes")
+    assert second.outcomes() == [("in_sync", (15, Accuracy.EXACT))]
+    commit(first.source, "twice", "twice", 26)
+    second.follow()
+    assert second.outcomes() == [("not_translated", None)]
+    pair.source.logctl("mirror", "delete", back.name, "--yes")
+    assert second.outcomes() == [("not_translated", None)]
+    assert committed(second.target, "twice", "twice") == 15
 
 
 def test_with_prefixes_offsets_on_the_copy_return_to_the_original_without_an_echo(mirror_of, pair, stack):

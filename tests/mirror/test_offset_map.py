@@ -8,7 +8,7 @@ import pytest
 from logctl.mirror import run_tree
 from logctl.mirror.offset_map import Accuracy, Translation, find_offset, runs_from
 from logctl.mirror.positions import PositionLog, decode_position
-from logctl.mirror.progress import CopyPosition, OffsetRun
+from logctl.mirror.progress import CopyPosition, OffsetRun, UnmatchedRecords
 from logctl.mirror.run_tree import SOURCE, TARGET, decode_chunk
 from logctl.mirror.state_reader import UnreadableMirrorState
 
@@ -189,7 +189,8 @@ def test_chunks_below_the_log_start_are_removed(small_chunks):
 
 def test_every_field_of_a_position_is_stored():
     stored = Stored()
-    position = CopyPosition(b"s" * 16, b"t" * 16, (1 << 63) - 1, 1 << 62, *range(1, len(CopyPosition._fields) - 3))
+    position = CopyPosition(b"s" * 16, b"t" * 16, (1 << 63) - 1, 1 << 62, *range(1, 7))
+    position = position._replace(source_only=UnmatchedRecords(6, 7, 8), target_only=UnmatchedRecords(9, 10, 11))
     stored.commit(position, [OffsetRun((1 << 63) - 2, (1 << 62) - 1, 1)])
     assert stored.load().position == position
     assert stored.find((1 << 63) - 2) == Translation((1 << 62) - 1, EXACT)

@@ -178,3 +178,50 @@ def test_a_copy_behind_foreign_records_starts_at_the_first_record_of_a_trimmed_s
     preview = resume(pair, "behind")
     assert "copied 3 records" in pair.run_once(*only("behind")).out
     assert "continues at the source's first record" in preview
+
+
+def test_a_second_migration_stops_at_the_records_that_the_way_back_kept(pair: ClusterPair) -> None:
+    pair.source.create("kept")
+    pair.source.fill("kept", 5)
+    pair.run_once(*only("kept"))
+    pair.source.fill("kept", 2, first=5)
+    pair.target.logctl("mirror", "failover", "kept", "--source-lost", "--yes")
+    pair.back.run_once(*only("kept"), code=1)
+    pair.source.logctl("mirror", "resume", "kept", "--mirror", "kept", "--yes")
+    pair.back.run_once(*only("kept"))
+    pair.source.logctl("mirror", "failover", "kept", "--source-lost", "--yes")
+    pair.target.logctl("mirror", "delete", "kept", "--yes")
+    pair.source.fill("kept", 1, first=7)
+    named = "partition 0 of kept has up to 2 records within offsets 5 to 6 that the target lacks"
+    assert named in dry_run(pair, *only("kept"), code=4).err
+    assert named in pair.run_once(*only("kept"), code=1).err
+    pair.target.logctl("mirror", "resume", "kept", "--mirror", "kept", "--yes")
+    pair.run_once(*only("kept"))
+    assert [record.value for record in pair.target.records("kept")[0]] == [b"v%d" % n for n in (0, 1, 2, 3, 4, 7)]
+    pair.target.logctl("mirror", "failover", "kept", "--source-lost", "--yes")
+    status = pair.target.logctl("mirror", "status", "kept", "-o", "json")
+    assert '"skipped": 2' in status.out
+    assert "has been reversed" not in status.err
+
+
+def test_the_way_back_stops_at_records_from_before_the_first_copy_and_a_new_topic_gets_them(pair: ClusterPair) -> None:
+    for side, first in zip(pair, (0, 100), strict=True):
+        side.create("prior")
+        side.fill("prior", 3, first=first)
+    pair.run_once(*only("prior"), code=1)
+    pair.target.logctl("mirror", "resume", "prior", "--mirror", "prior", "--yes")
+    pair.run_once(*only("prior"))
+    pair.target.logctl("mirror", "failover", "prior", "--source-lost", "--yes")
+    assert "within offsets 0 to 2 that the target lacks" in pair.back.run_once(*only("prior"), code=1).err
+    pair.source.logctl("topic", "delete", "prior", "--yes", "--force")
+    pair.back.run_once(*only("prior"))
+    pair.assert_equal("prior")
+
+
+def test_a_mirror_names_the_copies_with_a_prefix_that_have_no_way_back(pair: ClusterPair) -> None:
+    pair.source.create("pre")
+    pair.run_once(*only("pre"), "--prefix")
+    pair.target.logctl("mirror", "failover", "pre", "--source-lost", "--yes")
+    pair.target.fill("source.pre", 1)
+    said = pair.back.run_once("--mirror", "pre", "--topic", "*.pre", code=1).err
+    assert "topic source.pre is not copied: mirror pre made it with --prefix, and such a mirror has no way back" in said

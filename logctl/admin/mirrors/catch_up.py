@@ -88,7 +88,8 @@ class CatchUp:
         logs = read_source_logs(self._source, self._target, mirror.definition, known, deadline)
         for failure in logs.failures.values():
             raise failure
-        positions = {**logs.first_positions, **positions}
+        firsts = {one: first for one, first in logs.first_positions.items() if not first.source_only.records}
+        positions = {**firsts, **positions}  # the other first positions count only after `mirror resume`
         is_running = not is_fenced and bool(
             running_statuses(control) or running_instances(self._target, mirror.name, deadline)
         )

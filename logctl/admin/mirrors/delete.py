@@ -59,7 +59,10 @@ def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:
     except OperationFailed as error:
         return error.message
     if stage is FailoverStage.COMPLETE:
-        return f"without the state of mirror {name}, a mirror back to the source cannot start where it ended"
+        return (
+            f"without the state of mirror {name}, a mirror back to the source cannot start where it ended, and later "
+            "mirrors cannot move a group that is still reading the records which it copied"
+        )
     return (
         f"mirror {name} has not {'failed over' if stage is FailoverStage.ACTIVE else 'completed its failover'}: its "
         "groups can no longer be moved, and a new mirror cannot continue the existing copies"

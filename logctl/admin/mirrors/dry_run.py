@@ -25,7 +25,7 @@ from logctl.mirror.group_rules import is_followed
 from logctl.mirror.positions import read_positions
 from logctl.mirror.progress import CopyPosition
 from logctl.mirror.topic_plan import PlannedTopic, TopicsPlan, plan_topics
-from logctl.mirror.way_back import first_positions
+from logctl.mirror.way_back import first_positions, records_left_out
 from logctl.wire.access_control import AccessControlEntry
 
 _SHOWN: Final = 20
@@ -96,8 +96,11 @@ def dry_run(source: Cluster, target: Cluster, definition: MirrorDefinition, dead
     failures.update((problem, OperationFailed(problem)) for problem in plan.problems)
     deadline.renew()
     positions = first_positions(source, target, definition, deadline)
-    if control.definition is not None:
-        positions |= read_positions(target, definition.name, deadline)
+    stored = {} if control.definition is None else read_positions(target, definition.name, deadline)
+    for partition, first in positions.items():
+        if partition[0] in plan.topics and partition not in stored and (stop := records_left_out(partition, first)):
+            failures.setdefault(f"topic {partition[0]}", OperationFailed(stop.problem, stop.advice))
+    positions |= stored
     rows = {name: _row(plan, name) for name in sorted({*plan.topics, *plan.stops, *plan.skipped})}
     _add_amounts(source, plan, positions, rows, failures, deadline)
     for topic in plan.topics.values():

@@ -24,7 +24,6 @@ from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.group_offsets import fetch_offsets, group_states
 from logctl.mirror.group_rules import is_followed
 from logctl.mirror.group_sync import GroupTranslation, GroupVerdict, plan_groups
-from logctl.mirror.offset_map import Accuracy
 from logctl.mirror.selection import matches
 
 _GROUPS_AT_ONCE: Final = 50
@@ -66,7 +65,7 @@ def _listed(name: str, found: GroupTranslation) -> ListedMirrorGroup:
         "target_offset": found.target_offset,
         "source_state": found.source_state,
         "target_state": found.target_state,
-        "verdict": found.verdict.value,
+        "verdict": (found.outcome if found.verdict is GroupVerdict.IN_SYNC else found.verdict).value,
     }
 
 
@@ -107,14 +106,13 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
         return [f"group {group} is not moved: it has members on the target"]
     foreign = labels(one for one in translations if one.verdict is GroupVerdict.FOREIGN_OFFSET)
     missing = labels(one for one in translations if one.verdict is GroupVerdict.NOT_TRANSLATED)
-    movable = filter(is_movable, translations)
-    early = labels(one for one in movable if one.translation and one.translation.accuracy is Accuracy.BEFORE_MAP)
+    early = labels(one for one in translations if one.outcome is GroupVerdict.INEXACT)
     is_active = any(one.is_active_on_source for one in translations)
     sentences = [
         f"group {group} has members on the source, so it may read records on both clusters" if is_active else "",
         foreign and f"group {group} is not moved in {foreign}: the target has offsets that the mirror did not write",
         missing and f"group {group} is not moved in {missing}: its offsets there cannot be translated",
-        early and f"group {group} is behind the oldest copied record in {early}, and continues at that record",
+        early and f"group {group} may read records again or miss records in {early}: its offsets are too old to map",
     ]
     return [sentence for sentence in sentences if sentence]
 

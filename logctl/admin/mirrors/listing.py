@@ -65,7 +65,7 @@ class ListedMirrorGroup(TypedDict):
     target_offset: Annotated[int | None, "the group's committed offset on the target"]
     source_state: str | None
     target_state: str | None
-    verdict: Annotated[str, "in_sync, move (due to be moved), active_on_target, foreign_offset or not_translated"]
+    verdict: Annotated[str, "in_sync, inexact, move (due), active_on_target, foreign_offset or not_translated"]
 
 
 class TranslatedOffset(TypedDict):

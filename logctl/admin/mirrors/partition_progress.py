@@ -12,12 +12,12 @@ from logctl.client.partition_offsets import edges
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed
-from logctl.mirror.control import MirrorControl
+from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.instance_status import InstanceStatus
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.mirror.selection import is_selected
-from logctl.mirror.way_back import first_positions, opposite_mirrors
+from logctl.mirror.way_back import first_positions, is_reversal, opposite_mirrors
 
 Positions = Mapping[TopicPartition, CopyPosition]
 
@@ -100,7 +100,8 @@ def read_source_logs(
     firsts = first_positions(source, target, definition, deadline)
     bounds, failures = read_bounds(source, topics, deadline)
     deleted = frozenset(topics - {topic for topic, _ in bounds} - failures.keys())
-    is_reversed = any(other.definition.reverses == definition.name for other in opposite)
+    later = [other.control for other in opposite if other.definition.reverses == definition.name]
+    is_reversed = any(is_reversal(other, read_control(target, definition.name, deadline)) for other in later)
     return SourceLogs(bounds, failures, deleted, firsts, is_reversed)
 
 

@@ -51,6 +51,8 @@ def _translated(
         problem = or_near(problem, [topic], {name for name, _ in positions})
     elif translation.accuracy is Accuracy.AHEAD:
         problem = f"the copy ends at source offset {positions[partition].source_offset}; this is the end of the copy"
+    elif translation.accuracy is Accuracy.BEFORE_MAP and mirror.definition.reverses:
+        problem = f"the offset precedes this mirror, which starts at the end of mirror {mirror.definition.reverses}"
     elif translation.accuracy is Accuracy.BEFORE_MAP:
         problem = "the offset precedes the offset map; no copied record is missed from the target offset on"
     return {

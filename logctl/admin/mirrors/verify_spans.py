@@ -14,6 +14,7 @@ from logctl.mirror.control import read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.offset_map import OffsetTranslator
 from logctl.mirror.progress import CopyPosition, OffsetRun
+from logctl.mirror.way_back import is_reversal
 
 
 class MappedCopy(NamedTuple):
@@ -32,7 +33,9 @@ class CopyMaps:
         self._forward: OffsetTranslator | None = None
         self._is_forward_a_way_back = False
         if definition.reverses is not None:
-            forward = read_control(source, definition.reverses, deadline).definition
+            control = read_control(source, definition.reverses, deadline)
+            is_reversed = is_reversal(read_control(target, definition.name, deadline), control)
+            forward = control.definition if is_reversed else None
             if forward is not None and forward.source_cluster_id == target.cluster_id:
                 self._forward = OffsetTranslator(source, definition.reverses)
                 self._forward.refresh(deadline)

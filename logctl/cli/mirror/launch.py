@@ -177,3 +177,6 @@ def _summarize_groups(result: PassResult) -> None:
     for verdict, reason in _NOT_MOVED.items():
         if groups := [group for group, verdicts in result.groups.items() if verdict in verdicts]:
             output.warn(neutral(f"groups were not moved, because {reason}: {listed(groups, 10)}"))
+    if groups := [group for group, verdicts in result.groups.items() if GroupVerdict.INEXACT in verdicts]:
+        reason = "their offsets precede the offset map or the target's first record"
+        output.warn(neutral(f"groups may read records again or miss records, because {reason}: {listed(groups, 10)}"))

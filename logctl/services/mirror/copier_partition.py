@@ -119,7 +119,8 @@ class CopiedPartition(TargetLane):
     def next_position(self, now_ms: int) -> CopyPosition:
         """The position that the open transaction stores. `updated_ms` always grows: it identifies the position."""
         old = self.position
-        source_id, target_id, source, target, epoch, timestamp_ms, _, skipped, caught_up_ms, _ = self.resumed or old
+        start = self.resumed or old
+        source_id, target_id, source, target, epoch, timestamp_ms, _, skipped, caught_up_ms, *_ = start
         checksum = old.source_checksum if (source_id, source) == (old.source_topic_id, old.source_offset) else -1
         if caught_up_ms < 0 and source_id == old.source_topic_id:
             caught_up_ms = old.caught_up_ms
@@ -133,7 +134,8 @@ class CopiedPartition(TargetLane):
             if offset <= source or caught_up_ms < 0:
                 caught_up_ms = time_ms
         times = timestamp_ms, max(now_ms, old.updated_ms + 1)
-        return CopyPosition(source_id, target_id, source, target, epoch, *times, skipped, caught_up_ms, checksum)
+        only = start.source_only, start.target_only
+        return CopyPosition(source_id, target_id, source, target, epoch, *times, skipped, caught_up_ms, checksum, *only)
 
     def committed(self, position: CopyPosition) -> None:
         old, self.position = self.position, position

@@ -113,5 +113,5 @@ class GroupMover:
         """Of the last round, by group."""
         found: dict[str, set[GroupVerdict]] = {}
         for translation in self._follower[1].plan.translations if self._follower else ():
-            found.setdefault(translation.group, set()).add(translation.verdict)
+            found.setdefault(translation.group, set()).add(translation.outcome)
         return found

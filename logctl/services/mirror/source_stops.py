@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.client.positions import TopicPartition
 from logctl.mirror.definition import MirroredTopic
-from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause, UnmatchedRecords
 from logctl.services.mirror.batches_rewriter import DamagedRecords, OversizedRecord
 
 TOMBSTONES_GIVEN_UP: Final = 0
@@ -38,6 +38,8 @@ def tombstones_expired(partition: TopicPartition, position: CopyPosition, retent
 
 
 def recreated(partition: TopicPartition, position: CopyPosition, topic_id: bytes) -> PartitionStop:
+    earlier = UnmatchedRecords().joined(0, position.target_offset, position.target_offset)
+    position = position._replace(source_only=UnmatchedRecords(), target_only=earlier)
     return PartitionStop(
         StopCause.SOURCE_RECREATED,
         f"topic {partition[0]} was deleted and created again on the source; partition {partition[1]} of the earlier "
@@ -58,7 +60,7 @@ def truncated(partition: TopicPartition, position: CopyPosition, end_offset: int
         StopCause.SOURCE_TRUNCATED,
         f"{_named(partition)} was truncated on the source and has lost {lost}",
         f"{_resume(partition)} to continue at offset {end_offset}; the target keeps the records that the source lost",
-        position._replace(source_offset=end_offset, source_epoch=-1),
+        _diverged(position, end_offset, is_exact=is_exact),
     )
 
 
@@ -70,7 +72,7 @@ def replaced(partition: TopicPartition, position: CopyPosition, offset: int) -> 
         f"backup; the logs differ from offset {offset} on, or from an earlier one",
         f"{_resume(partition)} to continue at offset {offset}, without the source's new records below that offset; "
         "for a complete copy, delete the target topic first",
-        position._replace(source_offset=offset, source_epoch=-1),
+        _diverged(position, offset, is_exact=False),
     )
 
 
@@ -122,9 +124,16 @@ def too_large(
     )
 
 
+def _diverged(position: CopyPosition, offset: int, *, is_exact: bool) -> CopyPosition:
+    """Unless `is_exact`, any earlier record may be on one cluster only."""
+    count = position.source_offset - offset if is_exact else position.target_offset
+    kept = position.target_only.joined(0, position.target_offset, count)
+    missed = position.source_only if is_exact else position.source_only.joined(0, offset, offset)
+    return position._replace(source_offset=offset, source_epoch=-1, source_only=missed, target_only=kept)
+
+
 def _skipped_to(position: CopyPosition, offset: int, epoch: int) -> CopyPosition:
-    skipped = position.skipped + offset - position.source_offset
-    return position._replace(source_offset=offset, source_epoch=epoch, skipped=skipped)
+    return position.skipping_to(offset, epoch, offset - position.source_offset)
 
 
 def _named(partition: TopicPartition) -> str:

@@ -62,8 +62,7 @@ def refuse_failed_over(control: MirrorControl) -> None:
     if control.phase.is_failed_over:
         raise Declined(
             f"mirror {control.name} has failed over, and copies nothing any more",
-            "swap --from and --to to copy new records back, or forget the mirror with "
-            f"`logctl mirror delete {control.name}`",
+            "swap --from and --to to copy new records back; for a second migration, choose a new name with --mirror",
         )
 
 

@@ -16,6 +16,7 @@ from logctl.client.partition_offsets import OffsetsByPartition, edges
 from logctl.client.positions import TopicPartition, by_topic
 from logctl.client.routing import Cluster
 from logctl.mirror.progress import PartitionStop, StopCause
+from logctl.mirror.way_back import records_left_out
 from logctl.services.mirror import target_stops
 from logctl.services.mirror.copier_partition import CopiedPartition
 from logctl.services.mirror.target_scan import ScanRange, ScanResult, ScanVerdict, scan_ranges
@@ -53,7 +54,9 @@ def check_targets(cluster: Cluster, parts: list[CopiedPartition], deadline: Dead
         start, end = starts.get(part.partition), ends.get(part.partition)
         if start is None or end is None:
             continue
-        if end < part.position.target_offset:
+        if not part.is_stored and (left_out := records_left_out(part.source, part.position)):
+            stops[part] = left_out
+        elif end < part.position.target_offset:
             stops[part] = target_stops.target_truncated(part, end)
         elif unread := _unread(part, start, end):
             ranges[part] = unread

@@ -37,7 +37,7 @@ def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionSt
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",
         f"stop the other writer; then run {_resume(part)} to keep these records and copy behind them{or_else}",
-        _at_end(part, end),
+        _at_end(part, end)._replace(target_only=part.position.target_only.joined(offset, end, end - offset)),
     )
 
 
@@ -52,11 +52,12 @@ def foreign_transaction(part: CopiedPartition, offset: int) -> PartitionStop:
 def target_truncated(part: CopiedPartition, end: int) -> PartitionStop:
     copied_to = part.position.target_offset
     detail = f"it ends at offset {end}" if end < copied_to else f"offset {copied_to - 1} now has other content"
+    lost = part.position.source_only.joined(0, part.position.source_offset, copied_to - end if end < copied_to else end)
     return PartitionStop(
         StopCause.TARGET_TRUNCATED,
         f"{part.target_name} has lost copied records: the mirror had written up to offset {copied_to}, and {detail}",
         f"run {_resume(part)} to go on without the lost records; for a complete copy, delete the target topic first",
-        _at_end(part, end),
+        _at_end(part, end)._replace(source_only=lost),
     )
 
 
@@ -112,12 +113,11 @@ def refused_record(
         return refused_batch(part, refused)
     cause, repair = _REPAIRS.get(refused.code, (StopCause.RECORD_REFUSED, _CHECK_POLICY))
     records = "the record" if batch.count == 1 else f"the batch of {batch.count:,} records"
-    skipped = position.skipped + batch.count
     return PartitionStop(
         cause,
         f"{part.target_name} refuses {records} at source offset {batch.first_offset}: {_reason(refused)}",
         f"{repair}, or run {_resume(part)} to skip {records}",
-        position._replace(source_offset=batch.next_offset, source_epoch=batch.source_epoch, skipped=skipped),
+        position.skipping_to(batch.next_offset, batch.source_epoch, batch.count),
     )
 
 
