@@ -340,9 +340,19 @@ def _no_answer(tried: list[Link], deadline: Deadline) -> LogctlError:
     )
 
 
+def refuse_credentials(text: str) -> None:
+    """Raises UsageError for addresses with a login, and does not repeat them."""
+    if "@" in text:
+        raise UsageError(
+            "the address of a broker must not contain a user name or a password",
+            "give HOST:PORT, and keep the login in a context: see `logctl context add --help`",
+        )
+
+
 def parse_addresses(text: str) -> list[Address]:
     """'host:port,[::1]:port' as a bootstrap list. The port may be left out: 9092. A protocol or the name of a listener
     may stand in front, as in `advertised.listeners`: 'SASL_SSL://host:port'. Raises UsageError."""
+    refuse_credentials(text)
     found = [_parse_address(part.strip()) for part in text.split(",") if part.strip()]
     if not found:
         raise UsageError("the bootstrap address is empty", "give the address as -b HOST:PORT")

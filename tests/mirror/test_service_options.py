@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 
 import pytest
 from support.command_runner import run_command
 
+from logctl.admin.contexts.local_services import restart_hint
+from logctl.admin.contexts.service_kinds import REGISTRY
+from logctl.admin.contexts.services import service_of
+from logctl.admin.contexts.session import session_with
+from logctl.admin.contexts.target import approach, mirror_side
 from logctl.admin.topics.service_topics import service_content
 from logctl.cli.mirror.run_options import merged_options, requested_definition
+from logctl.local.services import LocalService
 from logctl.mirror.names import MAX_SLOTS, state_topics
 from logctl.services.mirror.membership import SlotAssignment
 
@@ -65,6 +72,40 @@ def test_the_command_line_overrides_a_file_from_windows(tmp_path):
     definition = requested_definition(options, "old", "new")
     assert (definition.name, definition.topics, definition.excluded_topics) == ("old", ("c",), ("a-*",))
     assert definition.target_topic("c") == "old.c"
+
+
+def test_a_duration_in_a_file_may_be_a_number_as_on_the_command_line(tmp_path):
+    (tmp_path / "m.yaml").write_text("group-interval: 5\nstatus-interval: 0.5")
+    done = unit(*CLUSTERS, "-f", str(tmp_path / "m.yaml"))
+    given = unit(*CLUSTERS, "--group-interval", "5", "--status-interval", "0.5")
+    assert (done.code, done.err) == (given.code, given.err)
+
+
+@pytest.mark.parametrize("address", ["u:hunter2@127.0.0.1:1", "SASL_SSL://u:hunter2@127.0.0.1:1", "u:hunter2,x@[::1]"])
+def test_an_address_with_credentials_is_refused_and_not_repeated(address):
+    for done in (
+        unit("--from", address, "--to", "127.0.0.1:2"),
+        unit("--from", "127.0.0.1:2", "--to", address),
+        run_command("context", "add", "old", "-b", address),
+    ):
+        assert (done.code, "must not contain a user name or a password" in done.err) == (2, True), done.err
+        assert "hunter2" not in done.out + done.err
+
+
+def test_the_registry_of_the_environment_replaces_that_of_neither_side(monkeypatch):
+    monkeypatch.setenv("LOGCTL_REGISTRY_URL", "http://127.0.0.1:5")
+    run_command("context", "add", "old", "-b", "127.0.0.1:1", "-X", "schema.registry.url=http://127.0.0.1:3")
+    target = mirror_side("old")
+    with session_with(approach(target), target, 1) as session:
+        assert service_of(session.cluster, REGISTRY, session.deadline).urls == ("http://127.0.0.1:3",)
+
+
+@pytest.mark.parametrize("kind", ["registry", "connect", "flink", "sql", "mirror"])
+def test_the_hint_for_a_dead_service_has_only_options_of_its_command(kind):
+    hint = restart_hint(LocalService("one", kind, "died", bootstrap="127.0.0.1:1"))
+    _, *words = shlex.split(hint.split("`")[1])
+    usage = run_command(*words[:2], "--help").out
+    assert [word for word in words if word.startswith("-") and not re.search(f" {word}[ ,]", usage)] == []
 
 
 def test_the_unit_repeats_both_clusters_and_adds_no_connection_flag():

@@ -95,10 +95,12 @@ def restart_hint(service: LocalService) -> str:
     forget = f"or remove its entry with `logctl service stop {service.name}`"
     if service.data is not None:
         return f"start it with `logctl up --data {shlex.quote(service.data)} --detach`, {forget}"
+    if service.kind == "mirror":
+        return f"start it with `logctl mirror run --name {service.name} --detach` and the options that it had, {forget}"
     cluster = ("-C", service.context) if service.context else ("-b", service.bootstrap)
     words = ["logctl", service.kind, "run", *cluster, "--name", service.name]
     if port := urlsplit(service.url).port:
         words += ["--port", str(port)]
-    if service.kind != "flink" and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
+    if service.kind in ("registry", "connect") and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
         words += ["--topic", service.identity] if service.kind == "registry" else ["-c", f"group.id={service.identity}"]
     return f"start it with `{shlex.join(words)} --detach` and any other options that it had, {forget}"

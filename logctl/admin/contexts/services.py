@@ -121,7 +121,7 @@ def _overriding(kind: ServiceKind, target: ClusterTarget) -> tuple[str, ...]:
     return (
         parse_urls(kind, getattr(target, kind.name) or "")
         or _urls_in(kind, _of_kind(kind, from_flags(target.properties)))
-        or parse_urls(kind, "" if target.is_temporary else os.environ.get(kind.variable, ""))
+        or parse_urls(kind, "" if target.is_temporary or target.is_mirror_side else os.environ.get(kind.variable, ""))
     )
 
 
@@ -185,9 +185,10 @@ def _client(kind: ServiceKind, settings: ServiceSettings, cluster: Cluster) -> J
         tls = client_contexts(found)[0]
         for warning in warnings:
             cluster.warn_operator(warning.replace("any broker", "any host").replace("the broker", f"the {kind.title}"))
-    hint = f"{'check' if login else 'set'} {kind.prefix}{LOGIN} (user:password) in the context, or with -X"
+    where = "in the context" if _origin(cluster)[0].is_mirror_side else "in the context, or with -X"
+    hint = f"{'check' if login else 'set'} {kind.prefix}{LOGIN} (user:password) {where}"
     if settings.withheld and not login:
         hint = f"the login of {settings.withheld} is only sent to the URLs of its {kind.prefix}url; {hint}"
     headers = basic_authorization(login.reveal()) if login else {}
-    trust_hint = f"set {kind.prefix}ssl.ca.location to the certificate of the issuing CA, in the context or with -X"
+    trust_hint = f"set {kind.prefix}ssl.ca.location to the certificate of the issuing CA, {where.replace(',', '')}"
     return JsonService(f"the {kind.title}", settings.urls, headers, tls, hint, trust_hint)

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
-from logctl.client.connections import Client, parse_addresses
+from logctl.client.connections import Client, parse_addresses, refuse_credentials
 from logctl.client.link import Address
 from logctl.errors import UsageError
 
@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 class ClusterTarget(NamedTuple):
     """The cluster that the flags name, and how to connect to it; None where not given. `registry`, `connect`, `flink`:
     the URLs of its services (services.py). `broker_optional`: the command can work with a service alone.
-    `is_temporary`: a demo or a rehearsal, which must not reach the services that the environment names."""
+    `is_temporary`: a demo or a rehearsal, which must not reach the services that the environment names.
+    `is_mirror_side`: one of a command's two clusters, to which neither -X nor the environment's services apply."""
 
     bootstrap: str | None = None
     context: str | None = None
@@ -40,6 +41,7 @@ class ClusterTarget(NamedTuple):
     broker_optional: bool = False
     is_temporary: bool = False
     flink: str | None = None
+    is_mirror_side: bool = False
 
 
 def named_cluster(word: str) -> ClusterTarget:
@@ -48,6 +50,11 @@ def named_cluster(word: str) -> ClusterTarget:
     if not word.strip():
         raise UsageError("the name of the cluster is empty", "give the name of a context, or HOST:PORT")
     return ClusterTarget(bootstrap=word) if ":" in word else ClusterTarget(context=word)
+
+
+def mirror_side(word: str) -> ClusterTarget:
+    """As `named_cluster`, for the source or the target of a mirror."""
+    return named_cluster(word)._replace(is_mirror_side=True)
 
 
 class Approach(NamedTuple):
@@ -72,6 +79,7 @@ def refuse_to_ask(purpose: str) -> NoReturn:
 def approach(target: ClusterTarget, ask: Ask = refuse_to_ask) -> Approach:
     """Resolve the target to addresses and client settings. Nothing is sent; `ask` is called for a password that must be
     typed. Raises UsageError."""
+    refuse_credentials(target.bootstrap or "")
     has_more = target.context or target.command_config or target.properties
     if target.bootstrap and not has_more and "://" not in target.bootstrap:
         return Approach(parse_addresses(target.bootstrap))

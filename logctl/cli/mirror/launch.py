@@ -13,7 +13,7 @@ from logctl.admin.contexts.record_settings import record_settings
 from logctl.admin.contexts.service_kinds import REGISTRY
 from logctl.admin.contexts.services import service_settings
 from logctl.admin.contexts.session import session_with
-from logctl.admin.contexts.target import named_cluster
+from logctl.admin.contexts.target import mirror_side
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import size_text
@@ -76,7 +76,7 @@ def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side:
     registry = options.get(f"{side}-registry")
     if registry is not None and not options.get("schemas"):
         raise UsageError(f"--{side}-registry requires --schemas")
-    call = launch.call(named_cluster(options[name])._replace(registry=registry), writes=writes)
+    call = launch.call(mirror_side(options[name])._replace(registry=registry), writes=writes)
     service_settings(REGISTRY, call.target, call.approach)  # refuses an invalid URL
     if record_settings(call.target, call.approach).masks:
         raise Declined(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from numbers import Number
 from typing import Any, Final
 
 from logctl.amounts import size_bytes
@@ -56,7 +57,7 @@ def _read_file(path: str) -> dict[str, Any]:
             raise UsageError(f"{path}: unknown field {name!r}", hint)
         if kind is list and isinstance(value, str):
             document[name] = value = [value]
-        if name == "rate" and type(value) is int:
+        if (name == "rate" or name in _DURATIONS) and isinstance(value, Number) and not isinstance(value, bool):
             document[name] = value = str(value)
         if type(value) is not kind or (isinstance(value, list) and not all(isinstance(item, str) for item in value)):
             quote = "put names that YAML reads as numbers in quotes" if kind in (str, list) else ""
