@@ -8,6 +8,7 @@ version is refused. The topic is not transactional: the last record of a key hol
     failover/TOPIC/GROUP           the group's offsets on the target at the failover
     slot/N                         the transactional id of slot N may have been used
     accept/TOPIC/PARTITION         the stop that an operator has accepted with `mirror resume`
+    state-topics                   see state_topics.py
     instance/ID, partitions/ID/N   see instance_status.py
 
 Other modules keep records under keys of their own: see `MirrorControl.with_prefix` and `ControlWriter.write`.

@@ -62,5 +62,5 @@ def mirror_of_topic(topic: str) -> str | None:
 
 
 def mirror_names(topic_names: Iterable[str]) -> list[str]:
-    """The mirrors that have a control topic among these topics, sorted."""
-    return sorted(name for topic in topic_names if (name := mirror_of_topic(topic)) and topic == control_topic(name))
+    """The mirrors that have a state topic among these topics, sorted."""
+    return sorted({name for topic in topic_names if (name := mirror_of_topic(topic))})

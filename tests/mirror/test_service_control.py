@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
+from logctl.client.deadline import Deadline
 from logctl.errors import OperationFailed
 from logctl.mirror.control import MirrorControl
+from logctl.mirror.control_json import encode
+from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.instance_status import InstanceStatus, MirrorProblem, PartitionStatus, status_records
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+from logctl.services.mirror.leader_tasks import LeaderTask
 
 STOP = PartitionStop(StopCause.RECORDS_EXPIRED, "p" * 400, "a" * 400, CopyPosition(bytes(16), b"\xff" * 16, 7, 3))
 
@@ -35,3 +41,16 @@ def test_an_idle_instance_changes_one_record_and_keeps_the_time_of_an_old_end():
 def test_an_unreadable_definition_is_refused_by_name(value):
     with pytest.raises(OperationFailed, match="cannot read the definition record of mirror m"):
         _ = MirrorControl("m", {"definition": value}).definition
+
+
+def test_a_round_that_the_end_of_the_instance_interrupts_leaves_no_problem():
+    lifetime = Deadline(60)
+    control = MirrorControl("old", {"definition": encode(MirrorDefinition("old", "a", "id", "a", "b")._asdict())})
+
+    def interrupted(definition, deadline):
+        lifetime.cancel()
+        return [MirrorProblem("groups", "ListOffsets was cancelled", "")]
+
+    task = LeaderTask("groups", interrupted, 1, SimpleNamespace(control=control, read=lambda deadline: control))
+    task.run_round(lifetime)
+    assert not task.problems

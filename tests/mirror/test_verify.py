@@ -5,15 +5,19 @@ from __future__ import annotations
 import json
 
 import pytest
+from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.mirrors import PATIENCE_S, MirrorProcess, cluster_pair
 from support.waiting import wait_until
 
+from logctl.admin.contexts.session import open_session
+from logctl.admin.contexts.target import ClusterTarget
 from logctl.admin.mirrors import verify_fetching
+from logctl.admin.playbooks.facts import observed
 from logctl.client.deadline import Deadline, now_ms
 from logctl.mirror.control import ControlWriter, create_state_topics
 from logctl.mirror.definition import MirrorDefinition
-from logctl.mirror.names import positions_topic
+from logctl.mirror.names import control_topic, offsets_topic, positions_topic
 from logctl.mirror.positions import PositionLog
 from logctl.mirror.progress import CopyPosition, OffsetRun
 from logctl.wire.records import NewRecord
@@ -176,3 +180,75 @@ def test_a_stop_is_shown_by_verify_and_health_and_is_resumed_in_the_dashboard(pa
     copy_once(pair, "lossy")
     [row] = verify(pair.target, "lossy")
     assert figures(row, "expired", "skipped") == ("partly-compared", 2, 5, 3)
+
+
+def listed(side):
+    return {row["name"]: row for row in json.loads(side.logctl("mirror", "list", "-o", "json").out)["mirrors"]}
+
+
+@pytest.mark.parametrize(
+    ("topic_of", "is_replaced"), [(control_topic, False), (positions_topic, False), (offsets_topic, True)]
+)
+def test_a_deleted_state_topic_is_named_and_is_not_created_again(pair, topic_of, is_replaced):
+    name = topic_of.__name__
+    pair.source.create(name)
+    pair.source.fill(name, 3)
+    copy_once(pair, name)
+    pair.target.logctl("topic", "delete", topic_of(name), "--internal", "--yes")
+    if is_replaced:
+        pair.target.create(topic_of(name), 1, {"cleanup.policy": "compact"})
+    sentence, topics = f"mirror {name} has lost its state in topic {topic_of(name)}", pair.target.topics()
+    assert sentence in pair.run_once("--mirror", name, "--topic", name, code=2).err
+    assert sentence in run_command(*pair.run_words("--mirror", name, "--dry-run")).err
+    assert pair.target.topics() == topics
+    assert sentence in pair.target.logctl("mirror", "status", name, code=2).err
+    assert sentence in pair.target.logctl("cluster", "health", "mirror", "-o", "json", code=1).out
+    assert listed(pair.target)[name]["state"] == "unreadable"
+    pair.target.logctl("mirror", "delete", name, "--yes")
+    assert name not in listed(pair.target)
+
+
+def test_a_running_instance_ends_when_its_positions_are_deleted(pair, tmp_path):
+    pair.source.create("bereft")
+    options = "--mirror", "bereft", "--topic", "bereft"
+    with MirrorProcess(tmp_path, pair.source.address, pair.target.address, *options) as mirror:
+        mirror.wait_for_log("Copying 1 of 1")
+        pair.target.logctl("topic", "delete", positions_topic("bereft"), "--internal", "--yes")
+        assert (mirror.wait(), "has lost its state" in mirror.log) == (1, True)
+    pair.target.logctl("mirror", "delete", "bereft", "--yes")
+
+
+def test_a_mirror_without_a_definition_is_listed_and_leaves_the_facts_of_others(pair):
+    with pair.target.cluster() as target:
+        create_state_topics(target, "begun", Deadline(PATIENCE_S))
+    row = listed(pair.target)["begun"]
+    assert (row["state"], row["source"], row["stopped"]) == ("undefined", None, None)
+    with open_session(ClusterTarget(pair.target.address), PATIENCE_S) as session:
+        assert "begun" in [one["name"] for one in observed(session, ["mirrors", "mirrored_topics"])["mirrors"]]
+
+
+def test_a_topic_that_was_deleted_on_both_sides_is_forgotten(pair):
+    for topic in ("gone", "gone.not"):
+        pair.source.create(topic)
+        pair.source.fill(topic, 2)
+    pair.run_once("--mirror", "gone", "--topic", "gone*")
+    for side in pair:
+        side.logctl("topic", "delete", "gone", "--yes")
+    pair.run_once("--mirror", "gone", "--topic", "gone*")
+    assert [row["topic"] for row in verify(pair.target, "gone")] == ["gone.not"]
+    assert listed(pair.target)["gone"]["topics"] == 1
+
+
+def test_an_accepted_skip_is_named_by_status_and_verify(pair):
+    pair.source.create("keyless", 1, {"cleanup.policy": "delete"})
+    pair.source.produce("keyless", [NewRecord(b"a", b"1"), NewRecord(None, b"2"), NewRecord(b"c", b"3")])
+    pair.source.logctl("topic", "alter", "keyless", "--config", "cleanup.policy=compact", "--yes")
+    copy_once(pair, "keyless", code=1)
+    pair.target.logctl("mirror", "resume", "keyless", "--mirror", "keyless", "--yes")
+    notes = pair.target.logctl("mirror", "status", "keyless", code=1).err
+    assert ("the stop is accepted" in notes, "mirror resume" in notes) == (True, False)
+    copy_once(pair, "keyless")
+    [row] = verify(pair.target, "keyless", code=1)
+    assert row["problem"].endswith("offset 1 is missing on the target; 1 offset given up with `mirror resume`")
+    wrong = pair.target.logctl("mirror", "verify", "keyless", "--from", pair.target.address, code=2).err
+    assert ("but the source of mirror" in wrong, "--source-lost" in wrong) == (True, False)

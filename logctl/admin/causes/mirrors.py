@@ -71,8 +71,13 @@ def mirror_findings(
 def _read_findings(cluster: Cluster, name: str, deadline: Deadline) -> list[HealthFinding]:
     """The source's retention is taken from the target's topics, whose settings follow the source's."""
     from logctl.mirror.control import read_control
+    from logctl.mirror.state_topics import MirrorStateLost, check_state_topics
 
     control = read_control(cluster, name, deadline)
+    try:
+        check_state_topics(cluster, control, deadline)
+    except MirrorStateLost as error:
+        return [_finding(name, error.message, error.hint)]
     if control.definition is None or control.phase.is_failed_over:
         return []
     time_ms = now_ms()
@@ -111,6 +116,8 @@ def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -
 
 def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     """A finding for each topic and cause."""
+    from logctl.admin.mirrors.states import ACCEPTED_ADVICE, is_accepted
+
     stops: dict[tuple[str, str], dict[int, PartitionStop]] = {}
     for (topic, number), status in sorted(control.partitions.items()):
         if status.stop is not None:
@@ -119,7 +126,9 @@ def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
         first = next(iter(by_number.values()))
         where = f"{topic} ({'partition' if len(by_number) == 1 else 'partitions'} {listed(by_number)})"
         hint = first.advice
-        if first.resumed is not None and _RESUME not in hint:
+        if all(is_accepted(control, (topic, number), stop) for number, stop in by_number.items()):
+            hint = ACCEPTED_ADVICE
+        elif first.resumed is not None and _RESUME not in hint:
             hint += f"; or accept the loss with `logctl {_RESUME} {topic}`"
         yield _finding(control.name, f"{_STOPPED}{where}: {first.problem}", hint)._replace(partitions=len(by_number))
 

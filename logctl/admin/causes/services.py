@@ -3,7 +3,7 @@
 These checks are not among `nodes.checks.CHECKS`, so no gate of a change or playbook depends on a service. A service is
 checked only if its address is known, or if it ran on this machine for the cluster and has died, has failed to
 start or reports a problem. Continuous queries are checked if the cluster lists the topic of their definitions,
-and mirrors if it lists their control topics.
+and mirrors if it lists their state topics.
 """
 
 from __future__ import annotations

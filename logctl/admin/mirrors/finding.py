@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from typing import Final, NamedTuple
 
 from logctl.admin.contexts.session import FrontEnd, Session, session_with
-from logctl.admin.contexts.target import approach, named_cluster
+from logctl.admin.contexts.target import approach, mirror_side
 from logctl.admin.wording import listed
 from logctl.client.cluster_identity import ExpectedCluster
 from logctl.client.deadline import Deadline
@@ -16,6 +16,7 @@ from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unrea
 from logctl.mirror.control import MirrorControl, read_control
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.names import check_mirror_name, mirror_names
+from logctl.mirror.state_topics import check_state_topics
 
 _CONNECT_S: Final = 5.0
 
@@ -26,19 +27,27 @@ class FoundMirror(NamedTuple):
     control: MirrorControl
 
 
+class UndefinedMirror(OperationFailed):
+    """The mirror has state topics, but no definition."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(
+            f"mirror {name} has no definition: its first start is under way, or has failed",
+            f"start the mirror with `logctl mirror run`, or remove its topics with `logctl mirror delete {name}`",
+        )
+
+
 def names_of_mirrors(cluster: Cluster, deadline: Deadline) -> list[str]:
     """The mirrors whose state is on this cluster."""
     return mirror_names(topic.name for topic in cluster.refresh(deadline, None).topics)
 
 
 def read_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMirror:
-    """Raises OperationFailed if the mirror has state topics but no definition."""
+    """Raises UndefinedMirror and MirrorStateLost."""
     control = read_control(cluster, name, deadline)
+    check_state_topics(cluster, control, deadline)
     if control.definition is None:
-        raise OperationFailed(
-            f"mirror {name} has no definition",
-            f"start the mirror with `logctl mirror run`, or remove its topics with `logctl mirror delete {name}`",
-        )
+        raise UndefinedMirror(name)
     return FoundMirror(name, control.definition, control)
 
 
@@ -79,7 +88,11 @@ def open_source(
     """
     with _source_session(definition, source, session.timeout_s, session.front_end) as opened:
         deadline = session.deadline if connect_s is None else session.deadline.at_most(connect_s)
-        _check_cluster_id(opened.cluster, definition, source, deadline)
+        try:
+            _check_cluster_id(opened.cluster, definition, source, deadline)
+        except OtherSourceCluster as error:
+            error.hint = "name the source with --from; this command cannot work without the source"
+            raise
         yield opened._replace(deadline=session.deadline)
 
 
@@ -123,7 +136,7 @@ def reachable_source(session: Session, mirror: FoundMirror, source: str | None) 
 def _source_session(
     definition: MirrorDefinition, source: str | None, timeout_s: float, front_end: FrontEnd
 ) -> Iterator[Session]:
-    target = named_cluster(definition.source if source is None else source)
+    target = mirror_side(definition.source if source is None else source)
     try:
         found = approach(target, front_end.ask)
     except UsageError as error:

@@ -12,13 +12,17 @@ from logctl.admin.listings.units import count_text
 
 class ListedMirror(TypedDict):
     name: str
-    source: Annotated[str, "the context or the addresses that `mirror run` was given"]
-    source_cluster_id: str
-    state: Annotated[str, "running, waiting (a cluster is unreachable), unassigned (no instance runs) or failed-over"]
-    instances: int
-    topics: int
-    partitions: int
-    stopped: Annotated[int, "partitions that are not being copied because of a fault"]
+    source: Annotated[str | None, "the context or the addresses that `mirror run` was given"]
+    source_cluster_id: str | None
+    state: Annotated[
+        str,
+        "running, waiting (a cluster is unreachable), unassigned (no instance runs) or failed-over; without figures: "
+        "undefined (the first start is incomplete) or unreadable",
+    ]
+    instances: int | None
+    topics: int | None
+    partitions: int | None
+    stopped: Annotated[int | None, "partitions that are not being copied because of a fault"]
     lag: Annotated[int | None, "source offsets that are not copied, markers included; null unless it is running"]
     behind_ms: Annotated[int | None, "the age of the oldest record that is not copied; null unless it is running"]
     records_per_s: float | None

@@ -17,6 +17,7 @@ from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.instance_status import InstanceStatus
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.mirror.selection import is_selected
+from logctl.mirror.topic_records import stored_topics
 from logctl.mirror.way_back import first_positions, is_reversal, opposite_mirrors
 
 Positions = Mapping[TopicPartition, CopyPosition]
@@ -57,8 +58,10 @@ def running_statuses(control: MirrorControl) -> list[InstanceStatus]:
 
 
 def known_partitions(mirror: FoundMirror, positions: Positions) -> set[TopicPartition]:
-    """The partitions that have a position or a status, without those that the definition no longer selects."""
-    partitions = {*positions, *mirror.control.partitions}
+    """The partitions that have a position or a status, without those that the definition no longer selects. The
+    positions of a topic that was deleted on both sides remain, but the instances remove its record and its status."""
+    control, stored = mirror.control, stored_topics(mirror.control)
+    partitions = {*control.partitions, *(one for one in positions if one[0] in stored or not control.instances)}
     selected = {topic for topic in {topic for topic, _ in partitions} if is_selected(mirror.definition, topic)}
     return {partition for partition in partitions if partition[0] in selected}
 

@@ -18,6 +18,7 @@ from logctl.mirror.control_json import decode, encode, reading
 from logctl.mirror.names import state_topics
 from logctl.mirror.progress import PartitionStop
 
+ACCEPTED_ADVICE: Final = "the stop is accepted; copying continues as soon as `logctl mirror run` runs"
 _STAGE_KEY: Final = "failover-stage"
 
 

@@ -4,14 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import groupby
-from typing import Final
+from typing import Final, cast
 
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.listing import View
 from logctl.admin.listings.units import duration_text, time_text
 from logctl.admin.mirrors.backlog import MirrorBacklog, count_backlog
-from logctl.admin.mirrors.finding import FoundMirror, mirror_name, names_of_mirrors, reachable_source, read_mirror
+from logctl.admin.mirrors.finding import (
+    FoundMirror,
+    UndefinedMirror,
+    mirror_name,
+    names_of_mirrors,
+    reachable_source,
+    read_mirror,
+)
 from logctl.admin.mirrors.listing import MIRROR_STATUS, MIRRORS, ListedMirror, ListedMirrorTopic
 from logctl.admin.mirrors.partition_progress import (
     LogBounds,
@@ -22,21 +29,26 @@ from logctl.admin.mirrors.partition_progress import (
     running_statuses,
     source_fault,
 )
-from logctl.admin.mirrors.states import FailoverStage, failover_stage
+from logctl.admin.mirrors.states import ACCEPTED_ADVICE, FailoverStage, failover_stage, is_accepted
 from logctl.admin.wording import listed
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.mirror.control import MirrorControl
+from logctl.mirror.control_json import UnreadableControl
 from logctl.mirror.instance_status import PartitionStatus
 from logctl.mirror.positions import read_positions
 from logctl.mirror.progress import CopyPosition, StopCause
 from logctl.mirror.selection import matches
+from logctl.mirror.state_reader import UnreadableMirrorState
+from logctl.mirror.state_topics import MirrorStateLost
 
 _STATES: Final = ("stopped", "failed-over", "unassigned", "waiting", "behind", "unknown", "current")
 """A topic has the first of these states that one of its partitions has."""
 _MAX_NOTED_STOPS: Final = 10
+_WITHOUT_STATE: Final = (UndefinedMirror, MirrorStateLost, UnreadableControl, UnreadableMirrorState)
+"""The lasting faults of one mirror. They are no errors of a listing, which would stop the playbooks of all mirrors."""
 
 
 class _MirrorFigures:
@@ -88,6 +100,8 @@ class _MirrorFigures:
         stop = reported.stop
         if stop is None and bounds is not None and not self.running:
             stop = source_fault(partition, position, bounds)
+        if stop is not None and is_accepted(self.mirror.control, partition, stop):
+            stop = stop._replace(advice=ACCEPTED_ADVICE)
         if self.state == "failed-over":
             stop = None
         row: ListedMirrorTopic = {
@@ -204,9 +218,17 @@ def list_mirrors(session: Session) -> View:
     for name in names_of_mirrors(session.cluster, session.deadline):
         try:
             items.append(_listed(_MirrorFigures(session, read_mirror(session.cluster, name, session.deadline))))
-        except (AccessDenied, OperationFailed) as error:
+        except (AccessDenied, *_WITHOUT_STATE) as error:
+            items.append(_listed_without_state(name, error))
+        except OperationFailed as error:
             errors[name] = error
     return MIRRORS.view(items, errors)._replace(empty="no mirror copies to this cluster")
+
+
+def _listed_without_state(name: str, error: LogctlError) -> ListedMirror:
+    state = "undefined" if isinstance(error, UndefinedMirror) else "unreadable"
+    known = {"name": name, "state": state, "problems": ["; ".join(filter(None, (error.message, error.hint)))]}
+    return cast(ListedMirror, dict.fromkeys(ListedMirror.__annotations__) | known)
 
 
 def _listed(figures: _MirrorFigures) -> ListedMirror:
@@ -250,15 +272,21 @@ def mirror_status(
     names = [mirror_name(session, name)] if is_one else names_of_mirrors(session.cluster, session.deadline)
     items: list[ListedMirrorTopic] = []
     errors: dict[str, LogctlError] = {}
+    has_failed = False
     for each in names:
         try:
             figures = _MirrorFigures(session, read_mirror(session.cluster, each, session.deadline), patterns)
             if not is_source_lost and (cluster := reachable_source(session, figures.mirror, source)):
                 figures.compare(cluster)
         except LogctlError as error:
-            if len(names) == 1:
+            is_undefined = isinstance(error, UndefinedMirror)
+            if is_one or (len(names) == 1 and not is_undefined):
                 raise
-            errors[each] = error
+            if isinstance(error, _WITHOUT_STATE):
+                session.front_end.warn(f"{error.message}; {error.hint}")
+                has_failed |= not is_undefined
+            else:
+                errors[each] = error
             continue
         rows = figures.rows()
         errors.update((f"{each}/{topic}", error) for topic, error in figures.failures.items())
@@ -269,7 +297,8 @@ def mirror_status(
         raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", "give names as they are on the source")
     view = MIRROR_STATUS.view(items, errors)
     empty = "no topic is mirrored" if names else "no mirror copies to this cluster; name a mirror's target with --to"
-    return view._replace(outcome="failed" if any(item["stopped"] for item in items) else "ok", empty=empty)
+    has_failed |= any(item["stopped"] for item in items)
+    return view._replace(outcome="failed" if has_failed else "ok", empty=empty)
 
 
 def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[str]:

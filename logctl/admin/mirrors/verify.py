@@ -206,6 +206,8 @@ class _MirrorVerifier:
         status = None if control.phase.is_failed_over else control.partitions.get(place)
         if (found := counts.first_difference) is not None:
             row["verdict"], row["problem"] = "differs", found.sentence
+            if skipped and found.kind == "missing":  # the map does not show which offsets were given up
+                row["problem"] = f"{found.sentence}; {counted(skipped, 'offset')} given up with `mirror resume`"
             row["first_difference"] = {
                 "kind": found.kind,
                 "partition": place[1],

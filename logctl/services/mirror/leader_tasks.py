@@ -59,7 +59,9 @@ class LeaderTask:
             self._inputs, deadline = self._read_inputs(), Deadline(ROUND_TIMEOUT_S, whole=lifetime)
             control = self._shared.read(deadline)
             if control.definition is not None and not control.phase.is_failed_over:
-                self.problems = self._work(control.definition, deadline)
+                problems = self._work(control.definition, deadline)
+                if not lifetime.cancelled:  # cancelled requests are no problems of the mirror
+                    self.problems = problems
             self._due_s = time.monotonic() + self._interval_s
 
     def _read_inputs(self) -> object:

@@ -13,6 +13,7 @@ from logctl.mirror.control import MirrorControl
 from logctl.mirror.control_json import UnreadableControl
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.state_reader import UnreadableMirrorState
+from logctl.mirror.state_topics import check_state_topics
 from logctl.mirror.way_back import find_reversed
 from logctl.wire import errors
 
@@ -83,6 +84,7 @@ def resolve_definition(
     deadline: Deadline,
 ) -> MirrorDefinition:
     """The definition to run with; nothing is written. Raises UsageError, Declined, and the clusters' errors."""
+    check_state_topics(target, control, deadline)
     source_id = source.refresh(deadline).cluster_id
     if not source_id:
         raise OperationFailed(f"the source {requested.source} reports no cluster id")

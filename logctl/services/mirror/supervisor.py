@@ -24,6 +24,7 @@ from logctl.mirror.acls import read_acls
 from logctl.mirror.control import ControlWriter, create_state_topics
 from logctl.mirror.definition import MirrorDefinition
 from logctl.mirror.instance_status import MirrorProblem
+from logctl.mirror.state_topics import check_state_topics, record_state_topics
 from logctl.services.mirror.copy_worker import CopyWorker
 from logctl.services.mirror.leader_tasks import ROUND_TIMEOUT_S, GroupMover, LeaderTask, TopicPublisher
 from logctl.services.mirror.membership import MirrorMembership, SlotAssignment
@@ -183,6 +184,7 @@ class MirrorSupervisor:
         """The broker that this connection asks may not have the new topics in its metadata yet."""
         if self._shared.control.definition is None:
             raise OperationFailed(f"the target does not show the state of mirror {self._mirror} yet")
+        record_state_topics(self._target, self._shared.control, self._deadline())
 
     def _start_threads(self) -> None:
         group, checks = self._clusters()[1], self._clusters()[1]
@@ -279,15 +281,16 @@ class MirrorSupervisor:
             self._shared.read(self._deadline())
             if self._assignment is not None and self._status_due.expired:
                 self._status_due = Deadline(self._settings.timing.status_interval_s)
+                check_state_topics(self._target, self._shared.control, self._deadline())
                 self._write_status(self._assignment, "running", self._deadline())
             self._error = None
         except LogctlError as error:
             if isinstance(error, RecordsLost):
                 hint = f"remove the rest of the mirror's state with `logctl mirror delete {self._mirror}`"
-                raise OperationFailed(error.message, hint) from None
+                raise OperationFailed(error.message, error.hint or hint) from None
             self._error, self._status_due = error, Deadline(_RETRY_S)
-        if self._lifetime.cancelled:
-            return
+        if self._lifetime.cancelled or self._shared.control.phase.is_failed_over:
+            return  # the errors of stopped or fenced work are no problems
         self._adopt(self._shared.control.definition)
         for found in (self._error, self._membership.error, self._worker.error):
             if found is not None and ends_on_refusal and is_refusal(found):

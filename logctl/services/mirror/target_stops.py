@@ -12,7 +12,8 @@ from logctl.services.mirror.target_writer import RECORD_REFUSALS, BatchRefused
 from logctl.wire import errors
 
 _GOES_ON: Final = "the mirror then goes on by itself"
-_CHECK_POLICY: Final = "check the target topic's cleanup.policy (compaction needs keys)"
+_SETS_BACK: Final = "the mirror restores settings that were changed on the target"
+_CHECK_POLICY: Final = "check the source topic's cleanup.policy, which the copy follows (compaction needs keys)"
 _REPAIRS: Final = {
     errors.MESSAGE_TOO_LARGE: (StopCause.RECORD_TOO_LARGE, "raise max.message.bytes of the target topic"),
     errors.RECORD_LIST_TOO_LARGE: (StopCause.RECORD_TOO_LARGE, "raise segment.bytes of the target topic"),
@@ -116,7 +117,7 @@ def refused_record(
     return PartitionStop(
         cause,
         f"{part.target_name} refuses {records} at source offset {batch.first_offset}: {_reason(refused)}",
-        f"{repair}, or run {_resume(part)} to skip {records}",
+        f"{_SETS_BACK}; if the stop remains, {repair}, or run {_resume(part)} to skip {records}",
         position.skipping_to(batch.next_offset, batch.source_epoch, batch.count),
     )
 
