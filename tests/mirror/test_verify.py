@@ -25,12 +25,16 @@ from logctl.wire.records import NewRecord
 pytestmark = pytest.mark.integration
 
 STARTED_MS = now_ms()
+AUTHORIZER = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": "true",
+}
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0.0001"}
 
 
 @pytest.fixture(scope="module")
 def pair(tmp_path_factory):
-    with cluster_pair(tmp_path_factory.mktemp("pair")) as pair:
+    with cluster_pair(tmp_path_factory.mktemp("pair"), AUTHORIZER) as pair:
         yield pair
 
 
@@ -252,3 +256,14 @@ def test_an_accepted_skip_is_named_by_status_and_verify(pair):
     assert row["problem"].endswith("offset 1 is missing on the target; 1 offset given up with `mirror resume`")
     wrong = pair.target.logctl("mirror", "verify", "keyless", "--from", pair.target.address, code=2).err
     assert ("but the source of mirror" in wrong, "--source-lost" in wrong) == (True, False)
+
+
+def test_a_missing_right_is_named_with_its_side(pair):
+    for side in pair:
+        side.create("denied")
+        side.produce("denied", records("a1"))
+    claim_copy(pair, "denied", [OffsetRun(0, 0, 1)])
+    grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--topic", "denied", "--operation", "describe", "--yes"
+    pair.target.logctl(*grant, "--force")
+    [row] = verify(pair.target, "denied", code=4)
+    assert figures(row, "problem") == ("unknown", 0, "partition 0: the target denies Read on topic denied")

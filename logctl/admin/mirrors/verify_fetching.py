@@ -11,7 +11,7 @@ from logctl.client.consumer import ConsumeOptions, Consumer, _Cursor, _header, _
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.positions import Range, TopicPartition, ranges
 from logctl.client.routing import Cluster
-from logctl.errors import DeadlineExceeded, OperationFailed
+from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed
 from logctl.wire.errors import WireError
 from logctl.wire.messages.fetch import FetchRequest
 
@@ -33,7 +33,7 @@ class FetchedLog:
     ) -> None:
         self.cluster, self.partition, self.timeout_s, self.on_fetch = cluster, partition, timeout_s, on_fetch
         self.place = f"partition {partition[1]} of {partition[0]} on the {side}"
-        self.held = held
+        self.side, self.held = side, held
 
     def read(self, start: int, end: int | None) -> LogCursor:
         if end is None:
@@ -71,11 +71,16 @@ class _LogFetcher(Consumer):
 
     def events(self) -> Iterator[LogEvent]:
         yield from self._take_fetched()
-        for _ in self._events():
-            self._log.on_fetch(self._cursors[self._log.partition].offset)
-            yield from self._take_fetched()
-            for flight in self._flying.values():  # the time that the comparison took is not the broker's
-                flight.deadline.renew()
+        try:
+            for _ in self._events():
+                self._log.on_fetch(self._cursors[self._log.partition].offset)
+                yield from self._take_fetched()
+                for flight in self._flying.values():  # the time that the comparison took is not the broker's
+                    flight.deadline.renew()
+        except AccessDenied as error:
+            if error.kafka_name == "TOPIC_AUTHORIZATION_FAILED":
+                error.message = f"the {self._log.side} denies Read on topic {self._log.partition[0]}"
+            raise
         yield from self._take_fetched()
 
     def _take_fetched(self) -> list[LogEvent]:
