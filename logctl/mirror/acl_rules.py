@@ -1,13 +1,14 @@
 """Which ACLs a mirror's target gets for the source's ACLs. Pure.
 
-A wildcard or prefixed ACL stays a pattern only if the mirror selects every name that it covers. Otherwise it becomes
-a literal ACL for each mirrored name. A DENY also follows wherever it restricts a copied ALLOW.
+A wildcard or prefixed ACL stays a pattern only if the mirror selects every name that it covers, and an ALLOW only if it
+also covers no topic of the target's own. Otherwise it becomes a literal ACL for each mirrored name. A DENY also follows
+wherever it restricts a copied ALLOW.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from logctl.client.names import is_pattern
@@ -27,11 +28,13 @@ _READING: Final = (AclOperation.READ, AclOperation.DESCRIBE, AclOperation.DESCRI
 
 
 class TranslatedAcls(NamedTuple):
-    """`held_back` are added at failover. `other_resources` counts the ACLs that are not about topics or groups."""
+    """`held_back` are added at failover. `other_resources` counts the ACLs that are not about topics or groups.
+    `narrowed`: the source's ALLOWs that became literals, each with a topic of the target that it would have opened."""
 
     now: set[AccessControlEntry]
     held_back: set[AccessControlEntry]
     other_resources: int
+    narrowed: dict[AccessControlEntry, str]
 
 
 class _NameScope(NamedTuple):
@@ -54,8 +57,9 @@ class _NameSelection(NamedTuple):
         """The part of `scope` that the mirror copies."""
         if not scope.is_prefix:
             return {scope} if self.selects(scope.name) else set()
-        if self._selects_all(scope.name):
-            return {scope}
+        return {scope} if self._selects_all(scope.name) else self.literals(scope)
+
+    def literals(self, scope: _NameScope) -> set[_NameScope]:
         return {_NameScope(name, False) for name in self.existing if name.startswith(scope.name)}
 
     def _selects_all(self, prefix: str) -> bool:
@@ -66,9 +70,14 @@ class _NameSelection(NamedTuple):
 
 
 def translate_acls(
-    definition: MirrorDefinition, acls: Collection[AccessControlEntry], topics: Collection[str], groups: Iterable[str]
+    definition: MirrorDefinition,
+    acls: Collection[AccessControlEntry],
+    topics: Collection[str],
+    groups: Iterable[str],
+    target_only: Collection[str] = (),
 ) -> TranslatedAcls:
-    """`topics`: the mirrored topics. `groups`: all groups of the source."""
+    """`topics`: the mirrored topics. `groups`: all groups of the source. `target_only`: topics of the target that are
+    no copies."""
 
     def selects_group(group: str) -> bool:
         return matches(group, definition.groups) and not matches(group, definition.excluded_groups)
@@ -81,10 +90,17 @@ def translate_acls(
             definition.groups, definition.excluded_groups, list(filter(selects_group, groups)), selects_group
         ),
     }
-    found = TranslatedAcls(set(), set(), sum(acl.resource_type not in selections for acl in acls))
+    found = TranslatedAcls(set(), set(), sum(acl.resource_type not in selections for acl in acls), {})
     for resource, selection in selections.items():
         prefix = definition.target_topic("") if resource == AclResource.TOPIC else ""
-        for acl, scope in _scoped([acl for acl in acls if acl.resource_type == resource], selection):
+        chosen = [acl for acl in acls if acl.resource_type == resource]
+        copied = {scope: selection.scopes(scope) for scope in set(map(_scope, chosen))}
+        parts = {acl: copied[_scope(acl)] for acl in chosen}
+        for acl in chosen if resource == AclResource.TOPIC else ():
+            if (scope := _scope(acl)).is_prefix and scope in parts[acl] and not is_deny(acl):
+                if opened := [topic for topic in target_only if topic.startswith(prefix + scope.name)]:
+                    found.narrowed[acl], parts[acl] = min(opened), selection.literals(scope)
+        for acl, scope in _scoped(parts):
             name = prefix + scope.name
             pattern = PatternType.PREFIXED if scope.is_prefix and name else PatternType.LITERAL
             _add(acl._replace(resource_name=name or EVERY_NAME, pattern_type=int(pattern)), found)
@@ -97,15 +113,11 @@ def _scope(acl: AccessControlEntry) -> _NameScope:
     return _NameScope(acl.resource_name, acl.pattern_type == PatternType.PREFIXED)
 
 
-def _scoped(
-    acls: Sequence[AccessControlEntry], selection: _NameSelection
-) -> Iterator[tuple[AccessControlEntry, _NameScope]]:
-    copied = {scope: selection.scopes(scope) for scope in set(map(_scope, acls))}
-    allowed = {part for acl in acls if not is_deny(acl) for part in copied[_scope(acl)]}
+def _scoped(copied: Mapping[AccessControlEntry, set[_NameScope]]) -> Iterator[tuple[AccessControlEntry, _NameScope]]:
+    allowed = {part for acl, parts in copied.items() if not is_deny(acl) for part in parts}
     allowed_prefixes = [part for part in allowed if part.is_prefix]
-    for acl in acls:
+    for acl, parts in copied.items():
         scope = _scope(acl)
-        parts = copied[scope]
         if is_deny(acl) and scope not in parts:
             if any(part.contains(scope) for part in allowed_prefixes):
                 parts = {scope}
@@ -130,6 +142,11 @@ def _add(acl: AccessControlEntry, found: TranslatedAcls) -> None:
 
 def is_deny(acl: AccessControlEntry) -> bool:
     return acl.permission_type == AclPermission.DENY
+
+
+def denies_writes(acl: AccessControlEntry) -> bool:
+    is_write = acl.operation in (AclOperation.WRITE, AclOperation.ALL)
+    return is_deny(acl) and is_write and acl.resource_type == AclResource.TOPIC
 
 
 def deny_first(acls: Iterable[AccessControlEntry]) -> list[AccessControlEntry]:

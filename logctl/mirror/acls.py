@@ -1,7 +1,8 @@
 """Copies the ACLs of topics and groups. acl_rules.py decides which ACLs the target gets.
 
 The control topic lists the ACLs that the mirror has made (`acl/made/ENTRY`, written before the ACL is created), and
-only these are ever deleted. `acl/failover/ENTRY` lists the ACLs that must exist after a failover.
+only these are ever deleted. `acl/failover/ENTRY` lists the ACLs that must exist after a failover, and
+`acl/narrowed/ENTRY` the source's patterns that became literals because of a topic on the target.
 """
 
 from __future__ import annotations
@@ -15,8 +16,9 @@ from logctl.client.routing import Cluster, refusal
 from logctl.errors import LogctlError, OperationFailed
 from logctl.mirror.acl_rules import deny_first, is_deny, translate_acls
 from logctl.mirror.control import ControlWriter, MirrorControl, read_control
-from logctl.mirror.control_json import ControlEntry, encode, reading
+from logctl.mirror.control_json import ControlEntry, decode, encode, reading
 from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.names import HEARTBEATS_TOPIC, checkpoints_topic, state_topics
 from logctl.mirror.topic_plan import TopicsPlan
 from logctl.wire import errors
 from logctl.wire.access_control import ANY, AccessControlEntry, AclResource, PatternType
@@ -27,13 +29,15 @@ from logctl.wire.messages.list_groups import ListGroupsRequest
 
 _MADE: Final = "acl/made/"
 _AT_FAILOVER: Final = "acl/failover/"
+_NARROWED: Final = "acl/narrowed/"
 _ACLS_PER_REQUEST: Final = 500
 _PROPAGATION_S: Final = 10.0
 
 
 class AclsPlan(NamedTuple):
     """`records` are written before the changes. `other_resources` counts the source's ACLs on the cluster, on
-    transactional ids, tokens and users, which are not copied."""
+    transactional ids, tokens and users, which are not copied. `outdated`: the ACLs that are not yet on the target, or
+    in the list for the failover, as the source has them."""
 
     mirror: str
     to_add: list[AccessControlEntry]
@@ -41,21 +45,30 @@ class AclsPlan(NamedTuple):
     held_back: list[AccessControlEntry]
     other_resources: int
     records: list[ControlEntry]
+    outdated: list[AccessControlEntry]
 
 
 def plan_acls(
-    source: Cluster, target: Cluster, topics: TopicsPlan, control: MirrorControl, deadline: Deadline
+    source: Cluster,
+    target: Cluster,
+    topics: TopicsPlan,
+    control: MirrorControl,
+    deadline: Deadline,
+    *,
+    as_last_narrowed: bool = False,
 ) -> AclsPlan:
-    """Writes nothing. Raises OperationFailed if a cluster has no authorizer, and AccessDenied."""
+    """Writes nothing. `as_last_narrowed` is for a user who may see other topics on the target than the mirror's user.
+    Raises OperationFailed if a cluster has no authorizer, and AccessDenied."""
     definition = topics.definition
     originals = read_acls(source, "source", deadline)
     for mirror in topics.opposite:
         if mirror.failed_over_ms is None:
             originals -= _stored(mirror.control, _MADE)
     present = read_acls(target, "target", deadline)
-    has_all_groups = "*" in definition.groups and not definition.excluded_groups
-    groups = () if has_all_groups else _groups(source, deadline)
-    wanted = translate_acls(definition, originals, topics.partitions.keys(), groups)
+    narrowed = narrowed_acls(control)
+    target_only = set(narrowed.values()) if as_last_narrowed else _target_only(target, topics, deadline)
+    groups = _groups(source, definition, deadline)
+    wanted = translate_acls(definition, originals, topics.partitions.keys(), groups, target_only)
     made, listed = _stored(control, _MADE), _stored(control, _AT_FAILOVER)
     outlived = topics.outlived_copies()
     now = _unchanged_for(outlived, wanted.now, made)
@@ -68,10 +81,48 @@ def plan_acls(
         *_entries(_AT_FAILOVER, reversed(deny_first(listed - at_failover)), None),
         *_entries(_MADE, set(to_add) - made, encode({})),
         *_entries(_MADE, made - wanted.now - present, None),
+        *_entries(_NARROWED, narrowed.keys() - wanted.narrowed.keys(), None),
     ]
+    for acl, topic in wanted.narrowed.items() - narrowed.items():
+        records += _entries(_NARROWED, [acl], encode({"topic": topic}))
     to_delete = deny_first(made & present - wanted.now)
     held_back = deny_first(wanted.held_back - present)
-    return AclsPlan(definition.name, to_add, to_delete, held_back, wanted.other_resources, records)
+    outdated = deny_first({*to_add, *to_delete, *(at_failover ^ listed)})
+    return AclsPlan(definition.name, to_add, to_delete, held_back, wanted.other_resources, records, outdated)
+
+
+def _target_only(target: Cluster, topics: TopicsPlan, deadline: Deadline) -> set[str]:
+    """The mirror's state counts also before it exists. Its heartbeats and checkpoints are meant for clients."""
+    definition, alias = topics.definition, topics.definition.source_alias
+    names = {topic.name for topic in target.refresh(deadline, None).topics}.union(state_topics(definition.name))
+    names -= {HEARTBEATS_TOPIC, f"{alias}.{HEARTBEATS_TOPIC}", checkpoints_topic(alias)}
+    return names.difference(map(definition.target_topic, topics.partitions))
+
+
+def surplus_acls(
+    source: Cluster, target: Cluster, topics: TopicsPlan, control: MirrorControl, deadline: Deadline
+) -> list[AccessControlEntry]:
+    """For a mirror without a prefix: the target's ALLOWs on the mirrored topics and groups that the source lacks. The
+    patterns of both clusters are narrowed alike."""
+    definition, target_only = topics.definition, {*narrowed_acls(control).values(), *state_topics(control.name)}
+    groups = _groups(source, definition, deadline)
+
+    def copied(cluster: Cluster, side: str) -> set[AccessControlEntry]:
+        found = translate_acls(definition, read_acls(cluster, side, deadline), topics.partitions, groups, target_only)
+        return found.now | found.held_back
+
+    return sorted(acl for acl in copied(target, "target") - copied(source, "source") if not is_deny(acl))
+
+
+def failover_acls(control: MirrorControl) -> set[AccessControlEntry]:
+    """The held-back ACLs, and all DENYs."""
+    return _stored(control, _AT_FAILOVER)
+
+
+def narrowed_acls(control: MirrorControl) -> dict[AccessControlEntry, str]:
+    with reading(control.name, "acl"):
+        stored = control.with_prefix(_NARROWED).items()
+        return {AccessControlEntry(*json.loads(key)): decode(value)["topic"] for key, value in stored}
 
 
 def _unchanged_for(
@@ -131,8 +182,10 @@ def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessCont
     }
 
 
-def _groups(source: Cluster, deadline: Deadline) -> list[str]:
+def _groups(source: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[str]:
     """An incomplete list would delete ACLs, so a broker that does not answer is an error."""
+    if "*" in definition.groups and not definition.excluded_groups:
+        return []  # every pattern stays a pattern
     gathered = source.scatter(dict.fromkeys(source.brokers, ListGroupsRequest()), deadline)
     for error in gathered.missing.values():
         raise error

@@ -5,6 +5,8 @@ version is refused. The topic is not transactional: the last record of a key hol
 
     definition                     MirrorDefinition
     phase                          MirrorPhase; a mirror without this record is active
+    phase/stopped                  the phase of a failover that has stopped the mirror for good; overrides `phase`
+    phase/complete                 the failover is complete
     failover/TOPIC/GROUP           the group's offsets on the target at the failover
     slot/N                         the transactional id of slot N may have been used
     accept/TOPIC/PARTITION         the stop that an operator has accepted with `mirror resume`
@@ -38,6 +40,8 @@ from logctl.mirror.progress import PartitionStop
 from logctl.wire import errors
 from logctl.wire.records import NewRecord
 
+STOPPED_KEY: Final = "phase/stopped"
+COMPLETE_KEY: Final = "phase/complete"
 _FENCE_TIMEOUT_MS: Final = 10_000
 _METADATA_LAG_S: Final = 3.0
 _STATE_TOPIC_CONFIGS: Final = {"segment.bytes": str(16 << 20), "segment.ms": "600000", "max.message.bytes": "1048588"}
@@ -87,7 +91,7 @@ class MirrorControl:
                 topic, group = key.split("/", 1)
                 offsets = decode(value)["offsets"]
                 groups.setdefault(group, {}).update({(topic, int(number)): offsets[number] for number in offsets})
-            stored = decode(self.records["phase"])
+            stored = decode(self.records.get(STOPPED_KEY) or self.records["phase"])
             return MirrorPhase(stored["failed_over_ms"], stored["is_source_lost"], groups)
 
     @cached_property

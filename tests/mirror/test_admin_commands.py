@@ -300,20 +300,16 @@ def test_a_failover_needs_the_schemas_that_were_registered_last(case: Case) -> N
         assert run_command(*failover).code == 0
 
 
-def test_a_setting_that_changed_since_the_plan_is_not_lost(
-    case: Case, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_setting_that_changed_since_the_plan_is_not_lost(case: Case, tmp_path: Path) -> None:
     limit, plan_file = "message.timestamp.before.max.ms", tmp_path / "plan.json"
     case.copy()
+    plan_file.write_text(case.logctl("failover", *QUIET, "--dry-run", "-o", "json").out)
     case.source.admin.change("topic", case.name, {limit: "86400000"})
-    preview = case.logctl("failover", *QUIET, "--dry-run", "-o", "json")
-    assert f"has not followed the latest changes of topic {case.name}" in preview.err
-    plan_file.write_text(preview.out)
+    assert f"has not followed the latest changes of topic {case.name}" in case.logctl("failover", "-y", code=1).err
     case.copy()
-    with monkeypatch.context() as patched:
-        patched.setattr(actions, "_PROPAGATION_S", 0)
-        assert "not applied yet" in case.logctl("failover", "--plan", str(plan_file), "-y", code=4).err
-    case.logctl("failover", "-y")
+    stale = run_command("mirror", "failover", "--to", case.target.address, "--plan", str(plan_file), "-y")
+    assert "have changed since the preview" in stale.err
+    case.logctl("failover", *QUIET, "-y")
     assert case.target.admin.value("topic", case.name, limit) == "86400000"
 
 
@@ -334,7 +330,7 @@ def test_groups_with_members_or_own_offsets_on_the_target_are_not_moved(case: Ca
     assert not case.is_failed_over
     case.pair.run_once(*case.options, "--exclude-group", own)
     done = case.logctl("failover", *QUIET, "-y")
-    assert f"group {active} is not moved: it has members on the target" in done.err
+    assert done.err.count(f"group {active} is not moved: it has members on the target") == 1
     assert (case.committed(active), case.committed(own)) == (1, 1)
 
 

@@ -125,7 +125,9 @@ def test_the_target_never_allows_more_than_the_source_and_as_much_on_mirrored_to
         )
         source = {acl(chance.choice(scopes), "READ", chance.choice(["ALLOW", "DENY"])) for _ in range(6)}
         mirrored = [name for name in chance.sample(names, 7) if is_selected(definition, name)]
-        target = translate_acls(definition, source, mirrored, []).now
+        own = [definition.target_topic(name) for name in chance.sample(names, 2) if name not in mirrored]
+        target = translate_acls(definition, source, mirrored, [], own).now
+        assert not any(may_read(target, name) for name in own if acl(name.removeprefix("a.")) not in source), seed
         for name in names:
             before, after = may_read(source, name), may_read(target, definition.target_topic(name))
             assert after == before if name in mirrored else after <= before, (seed, name)

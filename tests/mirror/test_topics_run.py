@@ -98,6 +98,7 @@ def test_acls_schemas_and_held_back_settings_arrive_by_the_failover(pair: Cluste
         assert (operations(pair.target, "all"), target.get("/subjects")) == (set(), [])
         pair.run_once(*options)
         assert target.get("/subjects/all-value/versions/1")["id"] == schema_id
+    pair.run_once(*only("all"), "--acls")  # a failover finds the registries only through contexts
     assert operations(pair.target, "all") == {"read"}
     pair.target.logctl("mirror", "failover", "all", "--yes")
     pair.assert_equal("all")

@@ -69,7 +69,8 @@ def status(
 
     BEHIND counts the records that exist only on the source, without transaction markers and aborted records. '<=' marks
     an upper limit. If the source cannot be reached, the figures are those that the mirror last reported, marked with
-    '?', and AGE is their age. Exits with code 1 if a partition has stopped.
+    '?', and AGE is their age. Exits with code 1 if a partition has stopped, or if the mirror reports a problem with
+    topics, groups, ACLs or schemas.
     """
     from logctl.admin.mirrors.status import mirror_status
 

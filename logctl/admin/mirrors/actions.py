@@ -12,7 +12,7 @@ from logctl.admin.mirrors.delete import delete_mirror
 from logctl.admin.mirrors.failover import refuse_groups, source_for_failover
 from logctl.admin.mirrors.finding import FoundMirror, read_mirror
 from logctl.admin.mirrors.groups import by_group, group_exceptions, group_loss, is_movable
-from logctl.admin.mirrors.held_back import held_back_plans
+from logctl.admin.mirrors.held_back import held_back_digest, held_back_plans
 from logctl.admin.mirrors.partition_progress import partition_label, running_statuses
 from logctl.admin.mirrors.resume import accept_stops
 from logctl.admin.mirrors.states import FailoverStage, failover_resource, failover_stage, group_resource, write_stage
@@ -20,7 +20,7 @@ from logctl.client.deadline import Backoff, Deadline, now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import LogctlError, OperationFailed, StalePlan
-from logctl.mirror.control import ControlReader, ControlWriter, MirrorPhase, fence_slots
+from logctl.mirror.control import ControlReader, ControlWriter, MirrorControl, MirrorPhase, fence_slots
 from logctl.mirror.group_offsets import Failures, fetch_offsets
 from logctl.mirror.group_sync import GroupTranslation, commit_groups, plan_groups
 from logctl.mirror.names import check_mirror_name
@@ -35,16 +35,18 @@ def _stop(
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     check_mirror_name(arguments["mirror"])
     quiet_s = None if arguments["source_lost"] else float(arguments["quiet_s"])
-    return {} if dry else _stopping(cluster, arguments["mirror"], arguments["source"], quiet_s, deadline)
+    name, digest = arguments["mirror"], arguments["held_back"]
+    return {} if dry else _stopping(cluster, name, arguments["source"], quiet_s, digest, deadline)
 
 
 def _stopping(
-    target: Cluster, name: str, source_name: str | None, quiet_s: float | None, deadline: Deadline
+    target: Cluster, name: str, source_name: str | None, quiet_s: float | None, digest: str, deadline: Deadline
 ) -> Generator[Event, None, Outcomes]:
-    """`quiet_s` is None if the source is lost."""
+    """`quiet_s` is None if the source is lost. `digest`: of the held-back settings and ACLs in the plan."""
     mirror, writer = read_mirror(target, name, deadline), ControlWriter(target, name)
     stage = failover_stage(mirror.control)
-    if stage >= FailoverStage.STOPPED:
+    _refuse_stale(mirror.control, digest)
+    if stage is FailoverStage.STOPPED:
         return {}
     if quiet_s is None:
         writer.write_phase(MirrorPhase(now_ms(), is_source_lost=True), deadline)
@@ -56,6 +58,7 @@ def _stopping(
             yield from catch_up.wait(quiet_s, deadline)
             refuse_groups(name, plan_groups(source, target, mirror.definition, deadline))
             deadline.renew()
+            _refuse_stale(_unstopped_control(target, name, deadline), digest)
             writer.write_phase(MirrorPhase(now_ms()), deadline)
         try:
             fence_slots(target, name, deadline)
@@ -63,15 +66,41 @@ def _stopping(
                 raise catch_up.refusal(state.pending, state.hint)
             refuse_groups(name, plan_groups(source, target, mirror.definition, deadline, settled=True))
         except FailoverRefused as refused:
-            writer.write_phase(MirrorPhase(), deadline.at_least(deadline.timeout_s))
+            deadline.renew()
+            writer.write_phase(MirrorPhase(), deadline)
+            _unstopped_control(target, name, deadline)
             hint = f"the mirror is active again, but its instances may have exited: start them again; {refused.hint}"
             raise FailoverRefused(refused.message, hint) from None
         except LogctlError as error:
             error.hint = "; ".join(filter(None, (error.hint, f"the mirror has stopped copying: {_REPEAT}")))
             raise
     _wait_for_instances(target, name, deadline)
-    write_stage(target, name, FailoverStage.STOPPED, deadline)
+    control = _unstopped_control(target, name, deadline)
+    if not control.phase.is_failed_over:
+        raise StalePlan(f"another command has made mirror {name} active again", _REPEAT)
+    _refuse_stale(control, digest)
+    write_stage(target, name, FailoverStage.STOPPED, control.phase, deadline)
     return {failover_resource(name): None}
+
+
+def _unstopped_control(target: Cluster, name: str, deadline: Deadline) -> MirrorControl:
+    control = read_mirror(target, name, deadline).control
+    if failover_stage(control) >= FailoverStage.STOPPED:
+        raise _overtaken(name)
+    return control
+
+
+def _overtaken(name: str) -> StalePlan:
+    return StalePlan(f"another command has failed over mirror {name}", f"see `logctl mirror status {name}`")
+
+
+def _refuse_stale(control: MirrorControl, digest: str) -> None:
+    """The later steps apply the settings and ACLs of the preview."""
+    if failover_stage(control) is FailoverStage.COMPLETE:
+        raise _overtaken(control.name)
+    if held_back_digest(control) != digest:
+        message = f"the settings or ACLs that mirror {control.name} holds back have changed since the preview"
+        raise StalePlan(message, _REPEAT)
 
 
 def _wait_for_instances(target: Cluster, name: str, deadline: Deadline) -> None:
@@ -120,7 +149,8 @@ def _move_groups(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
             reasons = group_exceptions(group, found) or [f"the offsets of group {group} were not found"]
             outcomes[resource] = OperationFailed("; ".join(reasons), _REPEAT)
         for sentence in group_exceptions(group, found) if group not in planned else ():
-            cluster.warn_operator(sentence)
+            if sentence not in arguments["warned"]:
+                cluster.warn_operator(sentence)
     if failures:
         outcomes[failover_resource(name)] = next(iter(failures.values()))
     deadline.renew()
@@ -164,13 +194,13 @@ def _complete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     name = arguments["mirror"]
     if dry:
         return {}
-    definition = _stopped_mirror(cluster, name, deadline).definition
+    _, definition, control = _stopped_mirror(cluster, name, deadline)
     patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff()
-    while held_back_plans(cluster, definition, deadline):  # the mirror may have found a topic since the preview
+    while held_back_plans(cluster, definition, deadline):
         if patience.expired:
             raise OperationFailed(f"mirror {name} has held back settings or ACLs that are not applied yet", _REPEAT)
         backoff.pause(patience)
-    write_stage(cluster, name, FailoverStage.COMPLETE, deadline)
+    write_stage(cluster, name, FailoverStage.COMPLETE, control.phase, deadline)
     outcomes = ExplainedOutcomes([failover_resource(name)])
     outcomes.sentences[failover_resource(name)] = f"mirror {name} has failed over: start the clients on the target"
     return outcomes

@@ -10,6 +10,7 @@ from logctl.admin.listings.cells import counted
 from logctl.admin.mirrors.backlog import first_with_records
 from logctl.admin.mirrors.finding import FoundMirror
 from logctl.admin.mirrors.groups import groups_in_transactions
+from logctl.admin.mirrors.held_back import not_followed
 from logctl.admin.mirrors.partition_progress import (
     LogBounds,
     Positions,
@@ -31,6 +32,11 @@ from logctl.mirror.progress import PartitionStop, StopCause
 
 _POLL_S: Final = 0.25
 _WITHOUT_SOURCE: Final = "to give up the records that are not copied, use --source-lost"
+FOLLOW_HINT: Final = (
+    "repeat the failover after the mirror's next check of the source: `logctl mirror run` checks at its start, and "
+    "then every --topic-interval; `logctl mirror status` shows its problems"
+)
+_WITHOUT_SCHEMAS: Final = "to fail over without the schemas, run the mirror without --schemas first"
 
 
 class FailoverRefused(OperationFailed):
@@ -100,16 +106,18 @@ class CatchUp:
             for partition, bounds in logs.bounds.items()
             if (start := bounds.copy_start(positions.get(partition))) < bounds.stable
         }
-        pending, hint = self._check_copies(positions, logs.bounds, deadline), "see `logctl mirror status`"
+        pending, hint = self._check_copies(positions, logs.bounds, deadline), FOLLOW_HINT
         if not pending and (behind := first_with_records(self._source, spans, deadline)):
-            pending = f"{partition_label(behind)} has records that are not copied"
+            pending, hint = f"{partition_label(behind)} has records that are not copied", "see `logctl mirror status`"
         deleted = sorted(logs.deleted)
         warnings = [f"topic {one} was deleted on the source; its copy may be incomplete" for one in deleted]
-        if not (pending or is_fenced) and mirror.definition.copies_schemas:
-            pending = self._check_schemas({topic for topic, _ in logs.bounds}, warnings, deadline)
+        has_records = not pending
+        if has_records and not is_fenced and mirror.definition.copies_schemas:
+            pending = self._check_schemas({topic for topic, _ in logs.bounds}, deadline)
+        pending = pending or not_followed(self._source, self._target, mirror.definition, control, deadline)
         if pending and not is_running:
             reason = pending if is_fenced else f"{pending}, and no instance of the mirror runs"
-            raise self.refusal(reason, f"start `logctl mirror run`; {_WITHOUT_SOURCE}")
+            raise self.refusal(reason, "start `logctl mirror run`" + ("" if has_records else f"; {_WITHOUT_SOURCE}"))
         if unstable := next((one for one, bounds in logs.bounds.items() if bounds.stable < bounds.end), None):
             pending = f"a transaction is open in {partition_label(unstable)} on the source"
             hint = "end the transaction; `logctl txn producers --open` on the source shows its producer"
@@ -152,17 +160,20 @@ class CatchUp:
                 f"{partition_label(grown)} still receives records on the source", "stop the source's producers first"
             )
 
-    def _check_schemas(self, topics: set[str], warnings: list[str], deadline: Deadline) -> str:
-        """Records are copied sooner than their schemas. Schemas that the mirror cannot copy only add to `warnings`."""
+    def _check_schemas(self, topics: set[str], deadline: Deadline) -> str:
+        """Records are copied sooner than their schemas. Raises FailoverRefused for schemas that cannot be copied."""
         from logctl.admin.mirrors.schemas import SchemaCopier
 
         try:
             patience = deadline.at_most(deadline.left_s / 2)
             plan = SchemaCopier(self._source, self._target).plan(self._mirror.definition, topics, patience)
+        except Cancelled:
+            raise
         except LogctlError as error:
-            warnings.append(f"cannot check whether every schema is copied: {error.message}")
-            return ""
-        warnings += [problem.problem for problem in plan.problems]
+            hint = f"the contexts of --from and --to need a schema.registry.url that answers; {_WITHOUT_SCHEMAS}"
+            raise self.refusal(f"cannot check whether every schema is copied: {error.message}", hint) from error
+        for problem in plan.problems:
+            raise self.refusal(problem.problem, f"{problem.advice}; {_WITHOUT_SCHEMAS}")
         return f"subject {plan.missing[0].subject} has a schema that is not copied" if plan.missing else ""
 
     def _check_copies(self, positions: Positions, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> str:

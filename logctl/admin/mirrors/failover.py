@@ -14,10 +14,10 @@ from logctl.admin.changes.snapshot import Wants
 from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.listings.units import time_text
-from logctl.admin.mirrors.catch_up import CatchUp, FailoverRefused
-from logctl.admin.mirrors.finding import FoundMirror, find_mirror, source_cluster
+from logctl.admin.mirrors.catch_up import FOLLOW_HINT, CatchUp, FailoverRefused
+from logctl.admin.mirrors.finding import FoundMirror, find_mirror, read_mirror, source_cluster
 from logctl.admin.mirrors.groups import by_group, group_exceptions, group_loss, is_movable
-from logctl.admin.mirrors.held_back import held_back_plans, wait_for_last_changes
+from logctl.admin.mirrors.held_back import acl_warnings, held_back_digest, held_back_plans, wait_for_last_changes
 from logctl.admin.mirrors.partition_progress import running_statuses
 from logctl.admin.mirrors.states import (
     FailoverStage,
@@ -27,7 +27,7 @@ from logctl.admin.mirrors.states import (
     failover_state,
     group_resource,
 )
-from logctl.admin.mirrors.status import mirror_problems, reported_loss
+from logctl.admin.mirrors.status import mirror_problems, reported_losses
 from logctl.admin.topics.changes import merged
 from logctl.admin.wording import listed
 from logctl.client.deadline import Deadline
@@ -69,9 +69,14 @@ class FailOverMirror(NamedTuple):
         warnings += [f"{subject}: {error.message}" for subject, error in groups.failures.items()]
         if source is not None and stage is FailoverStage.ACTIVE:
             refuse_groups(name, groups, is_copied=False)
-            warnings += CatchUp(source, target, mirror).check(deadline).warnings
-            warnings += [*mirror_problems(mirror.control), *wait_for_last_changes(session, source, mirror.definition)]
-        stops = () if stage is FailoverStage.STOPPED else (self._stop_step(arguments),)
+            catch_up = CatchUp(source, target, mirror)
+            warnings += [*catch_up.check(deadline).warnings, *mirror_problems(mirror.control)]
+            if changed := wait_for_last_changes(session, source, mirror.definition):
+                raise catch_up.refusal(changed, FOLLOW_HINT)
+            mirror = read_mirror(target, name, deadline)
+        warnings += acl_warnings(source, target, mirror, deadline)
+        digest = {"held_back": held_back_digest(mirror.control)}
+        stops = () if stage is FailoverStage.STOPPED else (self._stop_step(arguments | digest),)
         plans = [
             Plan("", steps=stops, warnings=tuple(warnings)),
             _groups_plan(mirror, groups, arguments),
@@ -118,10 +123,11 @@ def refuse_groups(name: str, groups: GroupsPlan, *, is_copied: bool = True) -> N
 
 
 def _joined(title: str, plans: Sequence[Plan]) -> Plan:
+    """No step can be undone: without its held-back settings and ACLs, a failed-over target would be unusable."""
     return Plan(
         title,
         tuple(change for plan in plans for change in plan.changes),
-        tuple(step for plan in plans for step in plan.steps),
+        tuple(step._replace(undo=None) for plan in plans for step in plan.steps),
         warnings=tuple(dict.fromkeys(warning for plan in plans for warning in plan.warnings)),
         wants=merged([plan.wants for plan in plans]),
     )
@@ -136,7 +142,7 @@ def _completion_plan(name: str, stage: FailoverStage) -> Plan:
 
 
 def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
-    warnings = [reported_loss(session, mirror)]
+    warnings = reported_losses(session, mirror)
     running = running_statuses(mirror.control)
     if running and not any(status.away for status in running):
         warnings.append("the mirror still reaches the source; a failover without --source-lost loses nothing")
@@ -153,12 +159,12 @@ def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: Mapping[str
         + (f"; {group_loss(found, mirror.control).sentence()}" if arguments["source_lost"] else "")
         for group, found in moved.items()
     ]
+    warnings = tuple(sentence for group, found in pending.items() for sentence in group_exceptions(group, found))
     step = Step(
         "mirror.move_groups",
         f"commit the translated offsets of {counted(len(moved), 'group')} on the target",
-        {**arguments, "groups": list(moved), "diff": lines},
+        {**arguments, "groups": list(moved), "diff": lines, "warned": list(warnings)},
         about=resources or (failover_resource(mirror.name),),
     )
-    warnings = tuple(sentence for group, found in pending.items() for sentence in group_exceptions(group, found))
     changes = tuple(Change(resource, None, {}) for resource in resources)
     return Plan("", changes, (step,), warnings=warnings, wants=Wants(looks=resources))

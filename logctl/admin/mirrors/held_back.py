@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import hashlib
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from logctl.admin.access.acl_rules import Rule, word_of
@@ -11,20 +12,25 @@ from logctl.admin.changes.operation import Operation, Plan
 from logctl.admin.changes.snapshot import observe
 from logctl.admin.configs.changes import ChangeSettings
 from logctl.admin.contexts.session import Session
+from logctl.admin.mirrors.finding import FoundMirror
 from logctl.admin.mirrors.partition_progress import running_statuses
 from logctl.admin.topics.changes import merged
 from logctl.admin.wording import listed
 from logctl.client.configs import Entity
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
-from logctl.errors import AccessDenied, OperationFailed
-from logctl.mirror.acls import held_back_acls, plan_acls
+from logctl.errors import AccessDenied
+from logctl.mirror.acl_rules import denies_writes
+from logctl.mirror.acls import failover_acls, held_back_acls, narrowed_acls, plan_acls, surplus_acls
 from logctl.mirror.control import ControlReader, MirrorControl
 from logctl.mirror.definition import MirrorDefinition
+from logctl.mirror.progress import StopCause
 from logctl.mirror.topic_plan import held_back_settings, plan_topics
+from logctl.mirror.topic_records import stored_topics
 from logctl.wire.access_control import AccessControlEntry
 
 _POLL_S: Final = 0.5
+_MAX_NAMED_ACLS: Final = 50
 
 
 def held_back_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:
@@ -32,28 +38,37 @@ def held_back_plans(target: Cluster, definition: MirrorDefinition, deadline: Dea
     return [*_settings_plans(target, definition, deadline), *_acl_plans(target, definition, deadline)]
 
 
-def wait_for_last_changes(session: Session, source: Cluster, definition: MirrorDefinition) -> list[str]:
+def held_back_digest(control: MirrorControl) -> str:
+    """Changes with the settings and ACLs that a failover would apply."""
+    settings = sorted((topic, sorted(stored.held_back.items())) for topic, stored in stored_topics(control).items())
+    return hashlib.sha256(repr((settings, sorted(failover_acls(control)))).encode()).hexdigest()[:16]
+
+
+def wait_for_last_changes(session: Session, source: Cluster, definition: MirrorDefinition) -> str:
     """A running mirror reads the source's settings and ACLs only periodically, so it gets half of the timeout to follow
-    the latest changes. Returns a warning for changes that it has not followed."""
+    the latest changes. Returns the last result of `not_followed`."""
     target, deadline = session.cluster, session.deadline
     reader, patience = ControlReader(target, definition.name), deadline.at_most(deadline.left_s / 2)
     with session.front_end.waiting() as show:
         while True:
             control = reader.read(deadline)
-            try:
-                changed = _not_followed(source, target, definition, control, deadline)
-            except (AccessDenied, OperationFailed) as error:
-                return [f"cannot check whether the target has the source's latest settings and ACLs: {error.message}"]
+            changed = not_followed(source, target, definition, control, deadline)
             if not changed or patience.expired or not running_statuses(control):
-                return [f"the mirror has not followed the latest changes of {changed}"] if changed else []
-            show(f"waiting until the mirror has followed the latest changes of {changed}")
+                return changed
+            show(f"waiting: {changed}")
             patience.pause(_POLL_S)
 
 
-def _not_followed(
+def not_followed(
     source: Cluster, target: Cluster, definition: MirrorDefinition, control: MirrorControl, deadline: Deadline
 ) -> str:
+    """A sentence about the source's topics, settings and ACLs that the mirror lacks; empty if it lacks none. Raises
+    AccessDenied if these cannot be read."""
     plan = plan_topics(source, target, definition, deadline, control)
+    for stop in plan.stops.values():
+        if stop.cause is StopCause.NOT_AUTHORIZED:
+            hint = "the user of a failover needs DescribeConfigs on the mirrored topics of both clusters"
+            raise AccessDenied(f"cannot compare the settings of the mirrored topics: {stop.problem}", hint)
     topics = [
         name
         for name, topic in plan.topics.items()
@@ -62,9 +77,40 @@ def _not_followed(
     ]
     changed = [f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"] if topics else []
     if definition.copies_acls:
-        acls = plan_acls(source, target, plan, control, deadline)
-        changed += ["the ACLs"] if acls.to_add or acls.to_delete or acls.records else []
-    return " and ".join(changed)
+        acls = plan_acls(source, target, plan, control, deadline, as_last_narrowed=True)
+        changed += [f"the ACLs ({listed(map(_rule, acls.outdated))})"] if acls.outdated else []
+    return f"the mirror has not followed the latest changes of {' and '.join(changed)}" if changed else ""
+
+
+def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[str]:
+    """The ACLs that may surprise an operator after the failover."""
+    _, definition, control = mirror
+    if not definition.copies_acls:
+        return []
+    warnings = []
+    if denied := sorted(filter(denies_writes, failover_acls(control))):
+        warnings.append(
+            f"the target gets these ACLs of the source, which keep producers from writing: {_named(denied)}; "
+            "remove those that only froze the source with `logctl acl revoke` on the target after the failover"
+        )
+    if narrowed := narrowed_acls(control):
+        patterns = [f"{_rule(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
+        warnings.append(
+            "these ACLs are copied for the mirrored topics only, because the target has other topics that match: "
+            f"{listed(patterns, _MAX_NAMED_ACLS)}; if later topics need them, use `logctl acl grant` on the target"
+        )
+    if source is not None and definition.reverses is not None:
+        topics = plan_topics(source, target, definition, deadline, control)
+        if surplus := surplus_acls(source, target, topics, control, deadline):
+            warnings.append(
+                f"the target grants rights that the source does not: {_named(surplus)}; "
+                "remove those that were revoked since the last failover with `logctl acl revoke` on the target"
+            )
+    return warnings
+
+
+def _named(acls: Iterable[AccessControlEntry]) -> str:
+    return listed(map(_rule, acls), _MAX_NAMED_ACLS)
 
 
 def _planned(target: Cluster, operations: Sequence[Operation], deadline: Deadline) -> list[Plan]:

@@ -108,6 +108,36 @@ def read_source_logs(
     return SourceLogs(bounds, failures, deleted, firsts, is_reversed)
 
 
+def read_lost_copies(
+    target: Cluster, mirror: FoundMirror, positions: Positions, deadline: Deadline
+) -> dict[TopicPartition, PartitionStop]:
+    """The partitions whose copied records the target no longer has, also while no instance runs."""
+    target_topic = mirror.definition.target_topic
+    known = known_partitions(mirror, positions)
+    copied = {one: position for one, position in positions.items() if position.target_offset and one in known}
+    copies, failures = read_bounds(target, {target_topic(topic) for topic, _ in copied}, deadline)
+    stops = {}
+    for (topic, number), position in copied.items():
+        name, cause = target_topic(topic), StopCause.TARGET_RECREATED
+        if name in failures:
+            continue
+        if (copy := copies.get((name, number))) is None:
+            problem = f"topic {name} was deleted on the target after records were copied"
+        elif copy.topic_id != position.target_topic_id:
+            problem = f"topic {name} was deleted and created again on the target after records were copied"
+        elif copy.end < position.target_offset:
+            cause = StopCause.TARGET_TRUNCATED
+            problem = f"the target has lost records that were copied to {partition_label((name, number))}"
+        else:
+            continue
+        stops[topic, number] = PartitionStop(cause, problem, _resume_advice(topic))
+    return stops
+
+
+def _resume_advice(topic: str) -> str:
+    return f"start `logctl mirror run`, and then accept the stop with `logctl mirror resume {topic}`"
+
+
 def source_fault(partition: TopicPartition, position: CopyPosition | None, bounds: LogBounds) -> PartitionStop | None:
     """A stop that the offsets alone show, also while no instance runs."""
     if position is None:
@@ -123,5 +153,4 @@ def source_fault(partition: TopicPartition, position: CopyPosition | None, bound
         problem = f"the source deleted offsets {offset} to {bounds.first - 1} of {label} before they were copied"
     else:
         return None
-    advice = f"start `logctl mirror run`, and then accept the stop with `logctl mirror resume {partition[0]}`"
-    return PartitionStop(cause, problem, advice)
+    return PartitionStop(cause, problem, _resume_advice(partition[0]))

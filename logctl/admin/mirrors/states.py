@@ -13,13 +13,12 @@ from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, St
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.mirror.control import ControlWriter, MirrorControl, read_control
-from logctl.mirror.control_json import decode, encode, reading
+from logctl.mirror.control import COMPLETE_KEY, STOPPED_KEY, ControlWriter, MirrorControl, MirrorPhase, read_control
+from logctl.mirror.control_json import encode
 from logctl.mirror.names import state_topics
 from logctl.mirror.progress import PartitionStop
 
 ACCEPTED_ADVICE: Final = "the stop is accepted; copying continues as soon as `logctl mirror run` runs"
-_STAGE_KEY: Final = "failover-stage"
 
 
 class FailoverStage(IntEnum):
@@ -49,14 +48,16 @@ class PlannedMirrorChange(NamedTuple):
 def failover_stage(control: MirrorControl) -> FailoverStage:
     if not control.phase.is_failed_over:
         return FailoverStage.ACTIVE
-    if _STAGE_KEY not in control.records:
-        return FailoverStage.BEGUN
-    with reading(control.name, _STAGE_KEY):
-        return FailoverStage[decode(control.records[_STAGE_KEY])["stage"].upper()]
+    if COMPLETE_KEY in control.records:
+        return FailoverStage.COMPLETE
+    return FailoverStage.STOPPED if STOPPED_KEY in control.records else FailoverStage.BEGUN
 
 
-def write_stage(cluster: Cluster, name: str, stage: FailoverStage, deadline: Deadline) -> None:
-    ControlWriter(cluster, name).write([(_STAGE_KEY, encode({"stage": stage.name.lower()}))], deadline)
+def write_stage(cluster: Cluster, name: str, stage: FailoverStage, phase: MirrorPhase, deadline: Deadline) -> None:
+    """STOPPED and COMPLETE have keys of their own, so a late write of another command cannot revert a failover."""
+    key = COMPLETE_KEY if stage is FailoverStage.COMPLETE else STOPPED_KEY
+    value = encode({"failed_over_ms": phase.failed_over_ms, "is_source_lost": phase.is_source_lost})
+    ControlWriter(cluster, name).write([(key, value)], deadline)
 
 
 def mirror_resource(name: str) -> Resource:

@@ -25,6 +25,7 @@ from logctl.admin.mirrors.partition_progress import (
     SourceLogs,
     known_partitions,
     partition_label,
+    read_lost_copies,
     read_source_logs,
     running_statuses,
     source_fault,
@@ -37,9 +38,9 @@ from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, LogctlError, OperationFailed, UsageError
 from logctl.mirror.control import MirrorControl
 from logctl.mirror.control_json import UnreadableControl
-from logctl.mirror.instance_status import PartitionStatus
+from logctl.mirror.instance_status import MirrorProblem, PartitionStatus
 from logctl.mirror.positions import read_positions
-from logctl.mirror.progress import CopyPosition, StopCause
+from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.mirror.selection import matches
 from logctl.mirror.state_reader import UnreadableMirrorState
 from logctl.mirror.state_topics import MirrorStateLost
@@ -63,6 +64,7 @@ class _MirrorFigures:
         self._positions = read_positions(session.cluster, mirror.name, session.deadline)
         self._logs = SourceLogs({}, {}, frozenset(), {}, False)
         self._backlogs: dict[TopicPartition, MirrorBacklog] = {}
+        self.lost: dict[TopicPartition, PartitionStop] = {}
         self.state = "running" if self.running else "unassigned"
         if mirror.control.phase.is_failed_over:
             self.state = "failed-over"
@@ -72,6 +74,15 @@ class _MirrorFigures:
     @property
     def deleted_topics(self) -> frozenset[str]:
         return self._logs.deleted
+
+    def check_copies(self) -> None:
+        """Call it before `compare`. All records of a deleted copy count as not copied."""
+        if self.state != "failed-over":
+            self.lost = read_lost_copies(self._session.cluster, self.mirror, self._positions, self._session.deadline)
+
+    def _position(self, partition: TopicPartition) -> CopyPosition | None:
+        is_deleted = partition in self.lost and self.lost[partition].cause is StopCause.TARGET_RECREATED
+        return None if is_deleted else self._positions.get(partition)
 
     def compare(self, source: Cluster) -> None:
         session, known = self._session, known_partitions(self.mirror, self._positions)
@@ -84,7 +95,7 @@ class _MirrorFigures:
         spans = {
             partition: (start, bounds.stable)
             for partition, bounds in logs.bounds.items()
-            if (start := bounds.copy_start(self._positions.get(partition))) < bounds.stable
+            if (start := bounds.copy_start(self._position(partition))) < bounds.stable
             if matches(partition[0], self._patterns)
         }
         self._backlogs = count_backlog(source, spans, session.deadline)
@@ -95,9 +106,9 @@ class _MirrorFigures:
         return [self._row(partition, time_ms) for partition in partitions if matches(partition[0], self._patterns)]
 
     def _row(self, partition: TopicPartition, time_ms: int) -> ListedMirrorTopic:
-        position, bounds = self._positions.get(partition), self._logs.bounds.get(partition)
+        position, bounds = self._position(partition), self._logs.bounds.get(partition)
         reported = self.mirror.control.partitions.get(partition, PartitionStatus())
-        stop = reported.stop
+        stop = reported.stop or (None if partition[0] in self.deleted_topics else self.lost.get(partition))
         if stop is None and bounds is not None and not self.running:
             stop = source_fault(partition, position, bounds)
         if stop is not None and is_accepted(self.mirror.control, partition, stop):
@@ -130,6 +141,8 @@ class _MirrorFigures:
             _add_reported(row, position, reported, time_ms)
         else:
             _add_counted(row, position, bounds, self._backlogs.get(partition, MirrorBacklog(0, True)), time_ms)
+        if partition in self.lost and (bounds is None or position is not None):
+            row["lag"], row["behind"], row["behind_ms"], row["is_exact"] = None, None, None, False
         if row["behind"] and row["behind_ms"] is None and reported.oldest_uncopied_ms is not None:
             row["behind_ms"] = max(0, time_ms - reported.oldest_uncopied_ms)
         if row["state"] == "running":
@@ -198,15 +211,19 @@ def _by_topic(rows: Sequence[ListedMirrorTopic]) -> list[ListedMirrorTopic]:
     return [_summed(list(same)) for _, same in groupby(rows, lambda row: row["topic"])]
 
 
+def _reported_problems(control: MirrorControl) -> list[MirrorProblem]:
+    """Of the running instances, or else of the last instance that reported. A failed-over mirror has none."""
+    statuses = running_statuses(control) or sorted(control.instances.values(), key=lambda one: one.updated_ms)[-1:]
+    return [] if control.phase.is_failed_over else [one for status in statuses for one in status.problems]
+
+
 def mirror_problems(control: MirrorControl) -> list[str]:
-    """Of the running instances, or else of the last instance that reported."""
     stage, running = failover_stage(control), running_statuses(control)
     if stage is not FailoverStage.ACTIVE:
         incomplete = f"the failover is incomplete: repeat `logctl mirror failover {control.name}`"
         return [] if stage is FailoverStage.COMPLETE else [incomplete]
-    statuses = running or sorted(control.instances.values(), key=lambda one: one.updated_ms)[-1:]
     problems = [f"the {status.away} does not answer" for status in running if status.away]
-    problems += ["; ".join(filter(None, (one.problem, one.advice))) for status in statuses for one in status.problems]
+    problems += ["; ".join(filter(None, (one.problem, one.advice))) for one in _reported_problems(control)]
     return list(dict.fromkeys(problems))
 
 
@@ -276,6 +293,7 @@ def mirror_status(
     for each in names:
         try:
             figures = _MirrorFigures(session, read_mirror(session.cluster, each, session.deadline), patterns)
+            figures.check_copies()
             if not is_source_lost and (cluster := reachable_source(session, figures.mirror, source)):
                 figures.compare(cluster)
         except LogctlError as error:
@@ -289,6 +307,7 @@ def mirror_status(
                 errors[each] = error
             continue
         rows = figures.rows()
+        has_failed |= bool(_reported_problems(figures.mirror.control))
         errors.update((f"{each}/{topic}", error) for topic, error in figures.failures.items())
         items += rows if by_partition else _by_topic(rows)
         for line in _notes(figures, rows):
@@ -320,10 +339,13 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
     return notes
 
 
-def reported_loss(session: Session, mirror: FoundMirror) -> str:
-    """What the last reports show of the records that are not copied."""
-    rows = _MirrorFigures(session, mirror).rows()
-    return _loss(_summed(rows), False) if rows else f"mirror {mirror.name} has not copied any topic"
+def reported_losses(session: Session, mirror: FoundMirror) -> list[str]:
+    """What the last reports show of the records that are not copied, and the copies that the target has lost."""
+    figures = _MirrorFigures(session, mirror)
+    figures.check_copies()
+    rows = figures.rows()
+    total = _loss(_summed(rows), False) if rows else f"mirror {mirror.name} has not copied any topic"
+    return [total, *sorted({stop.problem for stop in figures.lost.values()})]
 
 
 def _loss(total: ListedMirrorTopic, is_failed_over: bool) -> str:
