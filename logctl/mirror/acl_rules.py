@@ -97,9 +97,11 @@ def translate_acls(
         copied = {scope: selection.scopes(scope) for scope in set(map(_scope, chosen))}
         parts = {acl: copied[_scope(acl)] for acl in chosen}
         for acl in chosen if resource == AclResource.TOPIC else ():
-            if (scope := _scope(acl)).is_prefix and scope in parts[acl] and not is_deny(acl):
-                if opened := [topic for topic in target_only if topic.startswith(prefix + scope.name)]:
-                    found.narrowed[acl], parts[acl] = min(opened), selection.literals(scope)
+            scope = _scope(acl)
+            if is_deny(acl) or not scope.is_prefix or scope not in parts[acl]:
+                continue
+            if opened := [topic for topic in target_only if topic.startswith(prefix + scope.name)]:
+                found.narrowed[acl], parts[acl] = min(opened), selection.literals(scope)
         for acl, scope in _scoped(parts):
             name = prefix + scope.name
             pattern = PatternType.PREFIXED if scope.is_prefix and name else PatternType.LITERAL
