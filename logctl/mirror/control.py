@@ -42,6 +42,7 @@ from logctl.wire.records import NewRecord
 
 STOPPED_KEY: Final = "phase/stopped"
 COMPLETE_KEY: Final = "phase/complete"
+ACCEPTED_ADVICE: Final = "the stop is accepted; copying continues as soon as `logctl mirror run` runs"
 _FENCE_TIMEOUT_MS: Final = 10_000
 _METADATA_LAG_S: Final = 3.0
 _STATE_TOPIC_CONFIGS: Final = {"segment.bytes": str(16 << 20), "segment.ms": "600000", "max.message.bytes": "1048588"}
@@ -116,6 +117,11 @@ class MirrorControl:
         """The newest status of each partition."""
         ordered = sorted(self.instances.values(), key=lambda status: status.updated_ms)
         return {partition: found for status in ordered for partition, found in status.partitions.items()}
+
+
+def is_accepted(control: MirrorControl, partition: TopicPartition, stop: PartitionStop) -> bool:
+    accepted = control.acceptances.get(partition)
+    return accepted is not None and (accepted.cause, accepted.resumed) == (stop.cause, stop.resumed)
 
 
 class ControlReader:

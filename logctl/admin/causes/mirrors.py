@@ -116,7 +116,7 @@ def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -
 
 def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
     """A finding for each topic and cause."""
-    from logctl.admin.mirrors.states import ACCEPTED_ADVICE, is_accepted
+    from logctl.mirror.control import ACCEPTED_ADVICE, is_accepted
 
     stops: dict[tuple[str, str], dict[int, PartitionStop]] = {}
     for (topic, number), status in sorted(control.partitions.items()):

@@ -12,14 +12,14 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.cells import counted
 from logctl.admin.mirrors.finding import FoundMirror, find_mirror
 from logctl.admin.mirrors.partition_progress import partition_label, running_statuses
-from logctl.admin.mirrors.states import PlannedMirrorChange, is_accepted, stop_resource, stop_state
+from logctl.admin.mirrors.states import PlannedMirrorChange, stop_resource, stop_state
 from logctl.admin.topics.partitions import parse_places
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.names import or_near
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, OperationFailed
-from logctl.mirror.control import ControlReader, ControlWriter, MirrorControl
+from logctl.mirror.control import ControlReader, ControlWriter, MirrorControl, is_accepted
 from logctl.mirror.control_json import stop_from_json, stop_to_json
 from logctl.mirror.positions import read_positions
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause

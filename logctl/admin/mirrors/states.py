@@ -6,19 +6,25 @@ A failover stores its stage in the control topic, so that a repeated command doe
 from __future__ import annotations
 
 from enum import IntEnum
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from logctl.admin.changes.operation import Plan
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants, topics_of
 from logctl.client.deadline import Deadline
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
-from logctl.mirror.control import COMPLETE_KEY, STOPPED_KEY, ControlWriter, MirrorControl, MirrorPhase, read_control
+from logctl.mirror.control import (
+    COMPLETE_KEY,
+    STOPPED_KEY,
+    ControlWriter,
+    MirrorControl,
+    MirrorPhase,
+    is_accepted,
+    read_control,
+)
 from logctl.mirror.control_json import encode
 from logctl.mirror.names import state_topics
 from logctl.mirror.progress import PartitionStop
-
-ACCEPTED_ADVICE: Final = "the stop is accepted; copying continues as soon as `logctl mirror run` runs"
 
 
 class FailoverStage(IntEnum):
@@ -83,11 +89,6 @@ def failover_state(stage: FailoverStage) -> dict[str, Any]:
 def stop_state(stop: PartitionStop) -> dict[str, Any]:
     resumed = stop.resumed
     return {"cause": stop.cause.value, "resumes_at": resumed and f"{resumed.source_offset}/{resumed.target_offset}"}
-
-
-def is_accepted(control: MirrorControl, partition: TopicPartition, stop: PartitionStop) -> bool:
-    accepted = control.acceptances.get(partition)
-    return accepted is not None and (accepted.cause, accepted.resumed) == (stop.cause, stop.resumed)
 
 
 def observe_mirrors(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:

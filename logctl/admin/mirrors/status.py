@@ -30,13 +30,13 @@ from logctl.admin.mirrors.partition_progress import (
     running_statuses,
     source_fault,
 )
-from logctl.admin.mirrors.states import ACCEPTED_ADVICE, FailoverStage, failover_stage, is_accepted
+from logctl.admin.mirrors.states import FailoverStage, failover_stage
 from logctl.admin.wording import listed
 from logctl.client.deadline import now_ms
 from logctl.client.positions import TopicPartition
 from logctl.client.routing import Cluster
 from logctl.errors import AccessDenied, LogctlError, OperationFailed, UsageError
-from logctl.mirror.control import MirrorControl
+from logctl.mirror.control import ACCEPTED_ADVICE, MirrorControl, is_accepted
 from logctl.mirror.control_json import UnreadableControl
 from logctl.mirror.instance_status import MirrorProblem, PartitionStatus
 from logctl.mirror.positions import read_positions
