@@ -167,7 +167,8 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
         ),
         GroupVerdict.NOT_TRANSLATED: (
             "the offsets on the source cannot be translated",
-            "delete the offsets on the source that `logctl mirror groups` shows as not_translated",
+            "`logctl mirror groups` shows them as not_translated; a partition may have stopped, or an earlier mirror "
+            "was deleted; let the group read on, or delete these offsets on the source",
         ),
     }
     problems = []

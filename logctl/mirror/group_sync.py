@@ -47,6 +47,7 @@ from logctl.mirror.group_rules import (
 )
 from logctl.mirror.group_translator import GroupTranslator
 from logctl.mirror.mirror_maker_records import MirrorMakerTopics
+from logctl.mirror.source_history import SourceHistory
 
 __all__ = [
     "GroupActiveOnTarget",
@@ -97,13 +98,19 @@ def commit_groups(target: Cluster, definition: MirrorDefinition, plan: GroupsPla
 class GroupSync:
     """Keeps its readers between plans, so that each plan reads only new state. Belongs to one thread."""
 
-    def __init__(self, source: Cluster | None, target: Cluster, definition: MirrorDefinition) -> None:
+    def __init__(
+        self,
+        source: Cluster | None,
+        target: Cluster,
+        definition: MirrorDefinition,
+        history: SourceHistory | None = None,
+    ) -> None:
         self.definition = definition
         self._source = source
         self._target = target
         self._reader = ControlReader(target, definition.name)
         self._writer = ControlWriter(target, definition.name)
-        self._translator = GroupTranslator(target, definition)
+        self._translator = GroupTranslator(target, definition, history)
         self._coordinators = Coordinators(target)
         self._control = self._reader.control
         self._records: dict[GroupPartition, GroupRecord] = {}

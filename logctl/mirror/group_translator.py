@@ -15,6 +15,7 @@ from logctl.mirror.group_rules import GroupTranslation, in_both_directions, orig
 from logctl.mirror.offset_map import Accuracy, OffsetTranslator, Translation
 from logctl.mirror.opposite_map import OppositeMap, find_opposite
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+from logctl.mirror.source_history import SourceHistory
 from logctl.wire.primitives import ZERO_UUID
 
 _LookupKey = tuple[TopicPartition, int, int]
@@ -22,7 +23,9 @@ _LookupKey = tuple[TopicPartition, int, int]
 
 
 class GroupTranslator:
-    def __init__(self, target: Cluster, definition: MirrorDefinition) -> None:
+    """With `history`, a restored source is noticed before an instance has reported it."""
+
+    def __init__(self, target: Cluster, definition: MirrorDefinition, history: SourceHistory | None = None) -> None:
         self._target = target
         self._definition = definition
         self._map = OffsetTranslator(target, definition.name)
@@ -32,6 +35,8 @@ class GroupTranslator:
         self._target_ids: dict[str, bytes] = {}
         self._held: dict[TopicPartition, Range] = {}
         self._truncations: dict[TopicPartition, PartitionStop] = {}
+        self._history = history
+        self._replaced: set[TopicPartition] = set()
         self._mixed: set[TopicPartition] = set()
         """Stopped, because the target has records of another writer."""
         self._source_held: dict[TopicPartition, Range] = {}
@@ -63,6 +68,7 @@ class GroupTranslator:
         topics = {one.partition[0] for one in found}
         self._source_ids = None if source is None else _topic_ids(source, topics, deadline)
         existing = {one.partition for one in found if one.partition[0] in (self._source_ids or ())}
+        self._replaced = self._find_replaced(existing, deadline)
         uncopied = by_topic(filter(self._has_no_copies, existing))
         self._source_held = _held(source, uncopied, deadline) if source and uncopied else {}
         opposite, self._opposite = self._opposite, None
@@ -72,6 +78,12 @@ class GroupTranslator:
             if opposite is not None:
                 opposite.refresh(deadline)
             self._opposite = opposite
+
+    def _find_replaced(self, partitions: set[TopicPartition], deadline: Deadline) -> set[TopicPartition]:
+        if self._history is None:
+            return set()
+        positions = {one: self._map.position(one) for one in partitions - self._truncations.keys()}
+        return self._history.replaced({one: position for one, position in positions.items() if position}, deadline)
 
     def complete(self, found: GroupTranslation, stored: GroupRecord | None) -> GroupTranslation | None:
         """With its translation and the owner of the target's offset. None for an offset that is not this mirror's to
@@ -137,6 +149,8 @@ class GroupTranslator:
 
     def _is_current(self, found: GroupTranslation, position: CopyPosition) -> bool:
         """Whether the source's offset names a record of the log that was copied."""
+        if found.partition in self._replaced:
+            return False
         stop = self._truncations.get(found.partition)
         cut = None if stop is None else stop.resumed
         is_stopped = cut is not None and cut.target_offset == position.target_offset

@@ -29,6 +29,7 @@ from logctl.mirror.control import ControlReader, MirrorControl, running_instance
 from logctl.mirror.group_offsets import named_groups
 from logctl.mirror.offset_map import OffsetTranslator
 from logctl.mirror.progress import PartitionStop, StopCause
+from logctl.mirror.source_history import SourceHistory
 
 _POLL_S: Final = 0.25
 _WITHOUT_SOURCE: Final = "to give up the records that are not copied, use --source-lost"
@@ -63,6 +64,7 @@ class CatchUp:
         self._mirror = mirror
         self._control = ControlReader(target, mirror.name)
         self._translator = OffsetTranslator(target, mirror.name)
+        self._history = SourceHistory(source)
         self._first_bounds: Mapping[TopicPartition, LogBounds] | None = None
 
     def wait(self, quiet_s: float, deadline: Deadline) -> Iterator[Progressed]:
@@ -100,6 +102,7 @@ class CatchUp:
             running_statuses(control) or running_instances(self._target, mirror.name, deadline)
         )
         self._refuse_stops(control, positions, logs.bounds, is_running)
+        self._refuse_other_history({one: positions[one] for one in positions.keys() & logs.bounds.keys()}, deadline)
         self._refuse_growth(logs.bounds, deadline)
         spans = {
             partition: (start, bounds.stable)
@@ -144,6 +147,14 @@ class CatchUp:
         if stops:
             reason = f"{counted(len(stops), 'partition')} stopped: {stops[0].problem}"
             raise self.refusal(reason, f"{stops[0].advice}; {_WITHOUT_SOURCE}")
+
+    def _refuse_other_history(self, positions: Positions, deadline: Deadline) -> None:
+        if replaced := self._history.replaced(positions, deadline):
+            raise self.refusal(
+                f"{partition_label(min(replaced))} has other records on the source than the mirror read there, as "
+                "after a restore from a backup",
+                "start `logctl mirror run`; `logctl mirror status` then shows how to go on",
+            )
 
     def _refuse_growth(self, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> None:
         """The marker that ends an open transaction is no growth."""

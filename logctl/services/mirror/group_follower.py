@@ -14,6 +14,7 @@ from logctl.mirror.group_rules import unmoved_groups
 from logctl.mirror.group_sync import GroupActiveOnTarget, GroupsPlan, GroupSync
 from logctl.mirror.instance_status import MirrorProblem
 from logctl.mirror.mirror_maker_records import MirrorMakerTopics
+from logctl.mirror.source_history import SourceHistory
 
 _RENEWAL_S: Final = 600.0
 """How often unchanged offsets are committed again, so that offsets.retention.minutes never passes."""
@@ -37,7 +38,7 @@ class GroupFollower:
         self.plan = GroupsPlan([], {})
         self.unmoved: list[MirrorProblem] = []
         self._source = source
-        self._sync = GroupSync(source, target, definition)
+        self._sync = GroupSync(source, target, definition, SourceHistory(source))
         self._topics = MirrorMakerTopics(target, definition)
         self._is_leading = is_leading
         self._clock = clock

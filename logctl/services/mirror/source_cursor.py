@@ -6,8 +6,7 @@ or since the copy last reached an end of the source. After that time, a gap in t
 tombstone, and stops the partition.
 
 Another history. A source that was restored from a backup may have the same leader epochs and other records. When its
-log is in doubt, the Fetch therefore begins one offset early, and that batch must have the checksum that it had when it
-was read. A batch that retention or compaction has removed or changed proves nothing, and reading goes on.
+log is in doubt, the Fetch therefore begins one offset early, and that batch is compared (mirror/source_history.py).
 """
 
 from __future__ import annotations
@@ -22,12 +21,12 @@ from logctl.client.message_sets import codec_of, is_message
 from logctl.client.positions import TopicPartition
 from logctl.mirror.definition import MirroredTopic
 from logctl.mirror.progress import CopyPosition, PartitionStop
+from logctl.mirror.source_history import is_other_batch
 from logctl.services.mirror import source_stops
 from logctl.services.mirror.batches_rewriter import BatchRewriter, DamagedRecords, OversizedRecord, PartitionRewrite
 from logctl.wire import compression
 from logctl.wire.errors import WireError
 from logctl.wire.records import (
-    DELETE_HORIZON,
     HEADER_BYTES,
     BatchHeader,
     CorruptBatch,
@@ -91,8 +90,7 @@ class SourceCursor:
             self.is_in_doubt = True
         elif not is_message(batch):
             header = check_batch(batch)
-            is_compacted = _has_gaps(header) or header.attributes & DELETE_HORIZON
-            if header.base_offset < self.offset and header.crc != self.checksum and not is_compacted:
+            if is_other_batch(header, self.offset, self.checksum):
                 self.is_in_doubt = True
                 return source_stops.replaced(self.partition, self.position, header.base_offset)
         return None

@@ -239,7 +239,8 @@ class MirrorSupervisor:
         single = self._patiently(lambda: SinglePass(self._source, self._target, self._shared, self._deadline()))
         self._start_threads()
         progress = self._wait_for_pass(single)
-        self._is_finishing = True
+        self._is_finishing, self._status_due = True, Deadline(0)
+        self._turn(ends_on_refusal=True)  # reports the stops, which decide whether an offset can be translated
         self._patiently(lambda: self._groups.run_round(self._lifetime))
         published, copied = self._shared.published, self._worker.progress()
         partitions = len(published.copied()) + len(published.stopped())
