@@ -20,7 +20,7 @@ PAGE = (Path(__file__).parents[3] / "docs" / "from-apache.md").read_text(encodin
 ELSEWHERE: Final = (
     "--version", "up", "down", "node", "record perf", "cluster quorum-add", "cluster quorum-remove", "cluster feature-",
     "config set --broker 1", "partition elect --election-type unclean", "apache kafka-dump-log",
-    "token ", "reassign execute", "reassign verify", "connect run",
+    "token ", "reassign execute", "reassign verify", "connect run", "mirror run",
 )  # fmt: skip
 NOTHING_THERE: Final = {
     "txn abort": "no transaction begins at offset 42",
