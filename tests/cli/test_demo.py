@@ -112,6 +112,6 @@ def test_a_demo_that_does_not_start_reports_the_reason(monkeypatch):
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         port = taken.getsockname()[1]
-        monkeypatch.setattr("logctl.engine.network.port_owner.free_port", lambda wanted: port)
+        monkeypatch.setattr("logctl.engine.network.port_owner.distinct_ports", lambda: lambda wanted: port)
         with demo_cluster() as cluster, pytest.raises(OperationFailed, match=f"the demo did not start: .*{port}"):
             cluster.wait()

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from logctl.engine.config.local_settings import at_port, entries, new_layout, new_member, with_free_ports
+from logctl.engine.network import port_owner
 from logctl.errors import OperationFailed, UsageError
 from logctl.local import local_cluster
 
@@ -16,6 +17,13 @@ from logctl.local import local_cluster
 def settings(folder: Path, layout: local_cluster.ClusterLayout, node_id: int) -> dict[str, str]:
     [member] = [one for one in layout.members if one.node_id == node_id]
     return {entry.name: entry.text for entry in entries(folder, layout, member)}
+
+
+def test_no_port_of_a_new_folder_is_given_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    drawn = iter([35597, 45597, 45597, 35855, 40000])  # the second is 10,000 above the first, as a quorum's port is
+    monkeypatch.setattr(port_owner, "free_port", lambda wanted: wanted or next(drawn))
+    members = new_layout(tmp_path, 3, 0, "cluster").members
+    assert [(one.port, one.inner_port) for one in members] == [(35597, 40000), (45597, 55597), (35855, 45855)]
 
 
 def test_the_first_voters_of_a_new_folder_are_named_once(tmp_path: Path) -> None:

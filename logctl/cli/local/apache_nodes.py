@@ -279,7 +279,7 @@ class _Wanted(NamedTuple):
 def _wanted(folder: Path, asked: StartFlags, flags: ApacheFlags, cluster_id: str | None = None) -> _Wanted:
     """The layout of the folder, and which of its nodes are to be started: those that do not run."""
     from logctl.engine.apache import layout
-    from logctl.engine.network.port_owner import free_port
+    from logctl.engine.network.port_owner import distinct_ports
 
     chosen = choose(folder, asked)
     before = layout.load(folder)
@@ -291,7 +291,7 @@ def _wanted(folder: Path, asked: StartFlags, flags: ApacheFlags, cluster_id: str
         wish(port, chosen.entries(0), flags._replace(heap=chosen.options.heap)),
         layout.ApacheFolderState(before, _cluster_there(folder, before), tuple(node.node_id for node in running)),
         lambda: cluster_id or _new_id(),
-        free_port,
+        distinct_ports(),
     )
     left = [member for member in decided.members if member.node_id not in {node.node_id for node in running}]
     for member in left:

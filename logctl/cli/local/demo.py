@@ -36,12 +36,13 @@ class DemoCluster:
     incidents: Mapping[str, str] = INCIDENTS
 
     def __init__(self) -> None:
-        from logctl.engine.network.port_owner import free_port
+        from logctl.engine.network.port_owner import distinct_ports
 
         self.folder = Path(tempfile.mkdtemp(prefix="logctl-demo-"))
         self.on_progress: Callable[[str], object] = lambda sentence: None
         self.sentence = f"starting {NODES} nodes in {self.folder}"
-        ports = [str(free_port(0)) for _ in range(NODES)]
+        choose = distinct_ports()
+        ports = [str(choose(0)) for _ in range(NODES)]
         self.addresses = ",".join(f"127.0.0.1:{port}" for port in ports)
         self._ready = threading.Event()
         self._failure = ""

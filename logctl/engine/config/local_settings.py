@@ -9,7 +9,7 @@ from typing import Final
 
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.settings import Settings
-from logctl.engine.network.port_owner import free_port, refuse_taken
+from logctl.engine.network.port_owner import distinct_ports, free_port, refuse_taken
 from logctl.errors import UsageError
 from logctl.local import local_nodes, node_identity
 from logctl.local.local_cluster import ClusterLayout, LayoutMember
@@ -45,10 +45,11 @@ def new_layout(folder: Path, count: int, port: int, cluster_id: str) -> ClusterL
     from logctl.engine.storage.meta_properties import fresh_id
     from logctl.wire.primitives import uuid_text
 
-    members = []
-    for index, outer in enumerate(_client_ports(count, port)):
+    members, ports = [], _client_ports(count, port)
+    choose = distinct_ports(ports)
+    for node_id, outer in enumerate(ports, 1):
         directory_id = uuid_text(fresh_id(new_uuid))
-        members.append(LayoutMember(index + 1, outer, _inner_port(outer), joined=True, directory_id=directory_id))
+        members.append(LayoutMember(node_id, outer, _inner_port(outer, choose), joined=True, directory_id=directory_id))
     return ClusterLayout(cluster_id, tuple(members))
 
 
@@ -56,26 +57,28 @@ def single_node_layout(cluster_id: str, port: int) -> ClusterLayout:
     """The layout of a folder whose only node was started alone: it has the only vote, as its settings say, until the
     metadata log names the voters."""
     outer = port or free_port(0)
-    return ClusterLayout(cluster_id, (LayoutMember(1, outer, _inner_port(outer)),), growing=True)
+    inner = _inner_port(outer, distinct_ports([outer]))
+    return ClusterLayout(cluster_id, (LayoutMember(1, outer, inner),), growing=True)
 
 
-def _inner_port(outer: int) -> int:
+def _inner_port(outer: int, choose: Callable[[int], int]) -> int:
     """A free port for other nodes, beside that for clients."""
-    return free_port(outer + _INNER_ABOVE if outer + _INNER_ABOVE < 65536 else 0)
+    return choose(outer + _INNER_ABOVE if outer + _INNER_ABOVE < 65536 else 0)
 
 
-def _client_ports(count: int, first: int) -> list[int]:
+def _client_ports(count: int, first: int, planned: Collection[int] = ()) -> list[int]:
     """`count` ports from the first one on; free ones for 0. Raises UsageError."""
     if first + count - 1 > 65535:
         raise UsageError(
             f"{count} nodes starting at port {first} would exceed the highest port, 65535", "choose a lower --port"
         )
-    return [first + index if first else free_port(0) for index in range(count)]
+    choose = distinct_ports(planned)
+    return [first + index if first else choose(0) for index in range(count)]
 
 
 def at_port(layout: ClusterLayout, first: int) -> ClusterLayout:
     """The layout with client ports from that one on. No node may be running. Raises UsageError."""
-    ports = _client_ports(len(layout.members), first)
+    ports = _client_ports(len(layout.members), first, [member.inner_port for member in layout.members])
     moved = [member._replace(port=port) for member, port in zip(layout.members, ports, strict=True)]
     return layout._replace(members=tuple(moved))
 
@@ -83,11 +86,11 @@ def at_port(layout: ClusterLayout, first: int) -> ClusterLayout:
 def with_free_ports(layout: ClusterLayout, running: Collection[int]) -> ClusterLayout:
     """The layout with ports on which the stopped nodes can listen. When the port for other nodes is taken, a node gets
     another one, and reports it once a leader is elected; so most voters must keep theirs. Raises UsageError."""
-    members = []
+    members, choose = [], distinct_ports(member.port for member in layout.members)
     for member in layout.members:
         if member.node_id not in running:
             refuse_taken(member.port)
-            member = member._replace(inner_port=free_port(member.inner_port))
+            member = member._replace(inner_port=choose(member.inner_port))
         members.append(member)
     voters = [pair for pair in zip(layout.members, members, strict=True) if pair[0].votes and pair[0].joined]
     moved = [before.inner_port for before, after in voters if before.inner_port != after.inner_port]
@@ -105,8 +108,9 @@ def new_member(
     check_count(len(layout.members) + 1)
     chosen = max(member.node_id for member in layout.members) + 1 if node_id is None else node_id
     after = max(member.port for member in layout.members) + 1
-    outer = free_port(port or (after if after < 65536 else 0))
-    return LayoutMember(chosen, outer, _inner_port(outer), votes, joined=True)
+    choose = distinct_ports(used for member in layout.members for used in (member.port, member.inner_port))
+    outer = choose(port or (after if after < 65536 else 0))
+    return LayoutMember(chosen, outer, _inner_port(outer, choose), votes, joined=True)
 
 
 def entries(folder: Path, layout: ClusterLayout, member: LayoutMember) -> list[ConfigFileEntry]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import socket
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Final
 
@@ -24,6 +25,20 @@ def free_port(wanted: int) -> int:
                 continue
             return int(probe.getsockname()[1])
     raise OperationFailed("there is no free port on 127.0.0.1", "stop a program that listens on a local port")
+
+
+def distinct_ports(planned: Iterable[int] = ()) -> Callable[[int], int]:
+    """As `free_port`, for ports that nothing listens on yet: no port is returned twice, and no `planned` port."""
+    used = set(planned)
+
+    def choose(wanted: int) -> int:
+        port = free_port(wanted)
+        while port in used:
+            port = free_port(0)
+        used.add(port)
+        return port
+
+    return choose
 
 
 def refuse_taken(
