@@ -53,7 +53,7 @@ def test_a_playbook_is_chosen_filled_in_and_run(node):
 
 def test_a_report_runs_read_only_without_a_confirmation(node):
     with dashboard(node.address, "playbooks", size=(80, 24), read_only=True) as dash:
-        dash.wait_for("raise-replication-factor")
+        dash.wait_for("add-broker-and-rebalance")
         dash.burst("/", *"weekly", "enter", "enter")
         screen = dash.wait_for("weekly-health-report: done")
         assert "Broker 1: leads" in screen
