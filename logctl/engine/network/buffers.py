@@ -19,17 +19,23 @@ ARENA_BYTES: Final = 4 << 20
 CHUNK_BYTES: Final = 1 << 20
 """The most that is received from one connection at once."""
 SMALL_BYTES: Final = 64 << 10
+LAST_CHUNK_POSITION: Final = ARENA_BYTES - SMALL_BYTES
+"""Behind this position the arena has too little room to receive into."""
 _POOLED_BYTES_MIN: Final = 68 << 10
 _KEPT_BYTES_MAX: Final = 16 << 20
 
 
 class Arena:
-    """`view[position:]` is free. A connection that receives moves `position`; the tick's end sets it back to 0."""
+    """`view[position:]` is free. A connection that receives moves `position`; the tick's end sets it back to 0.
 
-    __slots__ = ("position", "view")
+    `first_chunk` is where the first connection of a tick receives, and most ticks have no second one.
+    """
+
+    __slots__ = ("first_chunk", "position", "view")
 
     def __init__(self) -> None:
         self.view = memoryview(bytearray(ARENA_BYTES))
+        self.first_chunk = self.view[:CHUNK_BYTES]
         self.position = 0
 
 

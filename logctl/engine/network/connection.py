@@ -43,7 +43,7 @@ from logctl.engine.broker.request import NO_RESPONSE, PARKED, AfterFlush, Peer, 
 from logctl.engine.broker.request_codec import answer_parts, read_request, said
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.network import sender
-from logctl.engine.network.buffers import CHUNK_BYTES, SMALL_BYTES, capacity
+from logctl.engine.network.buffers import CHUNK_BYTES, LAST_CHUNK_POSITION, SMALL_BYTES, capacity
 from logctl.engine.network.held_responses import Doubt, HeldResponses, correct_lost, split_delayed
 from logctl.engine.network.throttling import count_quick, throttle, uncounted_ns
 from logctl.wire.primitives import MalformedMessage
@@ -174,12 +174,13 @@ class Connection:
         server = self.server
         arena = server.arena
         start = arena.position
-        if start + SMALL_BYTES > len(arena.view):
+        if start > LAST_CHUNK_POSITION:
             server.end_tick()
             start = 0
-        count = self.receive(arena.view[start : start + CHUNK_BYTES])
+        chunk = arena.view[start : start + CHUNK_BYTES] if start else arena.first_chunk
+        count = self.receive(chunk)
         known = self.heartbeat
-        if known is not None and known.size == count and self._renew(known, arena.view[start : start + count]):
+        if known is not None and known.size == count and self._renew(known, chunk):
             return
         if not server.ticking:
             server.begin_tick()
@@ -195,7 +196,7 @@ class Connection:
             if end - rest > SMALL_BYTES:
                 server.received_large(count)
 
-    def _renew(self, known: KnownHeartbeat, frame: memoryview) -> bool:
+    def _renew(self, known: KnownHeartbeat, chunk: memoryview) -> bool:
         """Answer a heartbeat at once (`groups/heartbeat_path.py`); False when the frame needs the general path."""
         server = self.server
         is_busy = self.new or self.held or self.out or self.parked or self.throttled or self.stalled
@@ -203,14 +204,18 @@ class Connection:
             return False
         if not server.ticking:
             server.now_ms = server.clock()
-        response = known.respond(frame.tobytes(), server.now_ms)
+        response = known.respond(chunk, server.now_ms)
         if response is None:
             return False
-        server.metrics.bytes_in += known.size
-        server.metrics.requests_quick += 1
-        self.send([response])
-        if server.metrics.times is not None:
-            server.metrics.times.answered_at_once(HEARTBEAT)
+        metrics, parts = server.metrics, [response]
+        metrics.bytes_in += known.size
+        metrics.requests_quick += 1
+        metrics.bytes_out += self.transmit(self.sock, parts)
+        self.active_ms = server.now_ms
+        if parts:
+            self.send(parts)
+        if metrics.times is not None:
+            metrics.times.answered_at_once(HEARTBEAT)
         return True
 
     def _receive_into_own(self) -> None:

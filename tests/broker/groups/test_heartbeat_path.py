@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -68,6 +69,24 @@ def test_heartbeats_renew_the_session_and_silence_ends_it(member: Member) -> Non
     assert member.quick_count() == 6
     member.server.pass_time(SESSION_MS)
     assert member.heartbeat() == errors.UNKNOWN_MEMBER_ID
+
+
+def test_a_heartbeat_behind_other_bytes_in_the_arena_takes_the_fast_path(member: Member) -> None:
+    member.server.run(lambda: setattr(member.server.server.arena, "position", 1000))
+    assert member.heartbeat() == errors.NONE
+    assert member.quick_count() == 3
+
+
+def test_a_response_that_the_socket_takes_in_pieces_arrives_whole(member: Member) -> None:
+    def three_bytes(sock: socket.socket, parts: list[bytes]) -> int:
+        sent = sock.send(parts[0][:3])
+        parts[:] = filter(None, [parts[0][sent:], *parts[1:]])
+        return sent
+
+    [connection] = member.server.server.connections.values()
+    connection.transmit = three_bytes
+    assert [member.heartbeat() for _ in range(2)] == [errors.NONE] * 2
+    assert member.quick_count() == 4
 
 
 def test_a_rebalance_is_reported(member: Member) -> None:

@@ -11,6 +11,8 @@ remembered heartbeats when ACLs change.
 
 from __future__ import annotations
 
+from functools import cache
+from struct import Struct
 from typing import TYPE_CHECKING, Final
 
 from logctl.engine.broker.groups.classic import ClassicGroup, ClassicGroupState
@@ -33,8 +35,8 @@ class KnownHeartbeat:
     """`size`: of the frame, with its length."""
 
     __slots__ = (
-        "_coordinator", "_generation", "_group", "_head", "_member", "_member_id", "_response_head", "_response_tail",
-        "_shard", "_tail", "size",
+        "_coordinator", "_generation", "_group", "_head", "_layout", "_member", "_member_id", "_response_head",
+        "_response_tail", "_shard", "_tail", "size",
     )
 
     def __init__(
@@ -45,7 +47,8 @@ class KnownHeartbeat:
         group: ClassicGroup,
     ) -> None:
         self.size = len(frame)
-        self._head, self._tail = frame[:8], frame[12:]
+        self._layout = _frame_layout(self.size)
+        self._head, _, self._tail = self._layout.unpack(frame)
         response = b"".join(answer_parts(request, HeartbeatResponse()))
         self._response_head, self._response_tail = response[:4], response[8:]
         self._coordinator, self._shard = coordinator, coordinator.shard
@@ -53,14 +56,18 @@ class KnownHeartbeat:
         self._member = group.members[request.body.member_id]
         self._member_id = self._member.member_id
 
-    def respond(self, frame: bytes, now_ms: int) -> bytes | None:
-        """Renew the session and return the response. None when the general path is needed; nothing has changed then."""
+    def respond(self, chunk: memoryview, now_ms: int) -> bytes | None:
+        """Renew the session and return the response to the frame of `size` bytes at the beginning of `chunk`.
+
+        None when the general path is needed; nothing has changed then.
+        """
+        head, correlation_id, tail = self._layout.unpack_from(chunk)
         coordinator, group, member = self._coordinator, self._group, self._member
         session = member.session
         deadline_ms = now_ms + member.session_timeout_ms
         if (
-            frame[12:] != self._tail
-            or frame[:8] != self._head
+            tail != self._tail
+            or head != self._head
             or coordinator.loading
             or coordinator.shard is not self._shard
             or coordinator.replica.refusal
@@ -73,7 +80,13 @@ class KnownHeartbeat:
         ):
             return None
         session.deadline_ms = deadline_ms
-        return self._response_head + frame[8:12] + self._response_tail
+        return b"".join((self._response_head, correlation_id, self._response_tail))
+
+
+@cache
+def _frame_layout(frame_bytes: int) -> Struct:
+    """Splits a frame into the bytes before the correlation id, the id, and the bytes behind it."""
+    return Struct(f"8s4s{frame_bytes - 12}s")
 
 
 def learn(frame: bytes, request: Request[HeartbeatRequest], response: object, broker: Broker) -> KnownHeartbeat | None:
