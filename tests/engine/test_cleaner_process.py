@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -54,6 +55,13 @@ def test_the_log_is_cleaned(process: CleanerProcess, log: Log) -> None:
     assert cleaning.end_offset == log.segments[-1].base
     assert cleaning.stats.after_bytes < cleaning.stats.before_bytes < size
     assert table(committed(log)) == before
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+def test_numpy_starts_no_threads(process: CleanerProcess, log: Log) -> None:
+    finish(begun(process, log), log)
+    assert process._process is not None
+    assert len(list(Path(f"/proc/{process._process.pid}/task").iterdir())) == 1
 
 
 def test_damage_is_reported_with_its_position(process: CleanerProcess, log: Log) -> None:

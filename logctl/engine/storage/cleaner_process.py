@@ -10,6 +10,7 @@ on Linux the kernel sees to it, elsewhere the end of its input.
 from __future__ import annotations
 
 import errno
+import gc
 import os
 import pickle
 import signal
@@ -27,6 +28,14 @@ from logctl.wire.errors import WireError
 _LOWER_PRIORITY: Final = 5
 _PR_SET_PDEATHSIG: Final = 1
 _DISK, _FILES = "disk", "open files"
+_OBJECTS_PER_COLLECTION: Final = 20_000
+_ENVIRONMENT: Final = {
+    # Each step allocates and frees some MiB, which glibc would return to the kernel and fault in again page by page.
+    "MALLOC_MMAP_THRESHOLD_": str(16 << 20),
+    "MALLOC_TRIM_THRESHOLD_": str(64 << 20),
+    "OPENBLAS_NUM_THREADS": "1",  # importing numpy would start a spinning thread on each core
+}
+"""Defaults for the process; the node's environment overrides them."""
 
 
 class _Answer(NamedTuple):
@@ -114,7 +123,7 @@ class _RoundElsewhere:
 def _started() -> subprocess.Popen[bytes]:
     command = [sys.executable, "-P", "-c", f"from {__name__} import main; main()"]
     try:
-        return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=_ENVIRONMENT | os.environ)
     except OSError as error:
         raise DiskFault("Starting", " ".join(command), error.errno or errno.EIO) from None
 
@@ -155,6 +164,7 @@ def main() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the node, which stops this process
     os.nice(_LOWER_PRIORITY)
     _end_with_parent()
+    gc.set_threshold(_OBJECTS_PER_COLLECTION)
     disk = RealDisk()
     local = {_DISK: disk, _FILES: OpenFiles(disk)}
     requests, answers = sys.stdin.buffer, sys.stdout.buffer

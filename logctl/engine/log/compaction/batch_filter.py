@@ -22,7 +22,8 @@ from logctl.wire.records import HEADER_BYTES, BatchHeader
 Buffer = bytes | bytearray | memoryview
 
 _CRC: Final = struct.Struct(">I")
-_UNPACKED_TOGETHER_BYTES: Final = 4 << 20
+_UNPACKED_TOGETHER_BYTES: Final = 8 << 20
+"""Twice what the cleaner reads at once, since each call of `record_columns.read` has a fixed cost."""
 _EARLIEST: Final = -(1 << 63)
 _NO_ATTRIBUTES: Final = b"\x00"
 
