@@ -173,6 +173,34 @@ class TestSmallFiles:
         same(again, log)
         assert offsets(stored(again)) == list(range(log.end_offset))
 
+    @pytest.mark.parametrize("clean", [False, True])
+    def test_the_empty_time_index_of_batches_without_timestamps_is_no_damage(self, tmp_path: Path, clean: bool) -> None:
+        log = real_log(tmp_path, config=SMALL)
+        for _ in range(8):
+            append(log, batch(size=100, timestamp=-1))
+        log.close(clean=True)
+        files = {path: (path.stat().st_ino, path.read_bytes()) for path in Path(log.path).glob("*index")}
+        assert sorted(len(content) for _, content in files.values()) == [0, 24]
+        again = real_log(tmp_path, config=SMALL, clean=clean, recovery_point=log.end_offset)
+        assert again.notes == []
+        assert {path: (path.stat().st_ino, path.read_bytes()) for path in files} == files
+        append(again, batch(size=100), batch(size=100), batch(size=100))
+        again.close(clean=True)
+        last = real_log(tmp_path, config=SMALL)
+        assert last.notes == []
+        assert last.offset_for_timestamp(NOW, 1 << 60).offset == 8
+
+    def test_a_time_index_that_has_lost_its_entries_is_reported_and_rebuilt(self, tmp_path: Path) -> None:
+        log = real_log(tmp_path, config=SMALL)
+        for number in range(8):
+            append(log, batch(size=100, timestamp=NOW + number))
+        log.close(clean=True)
+        [time_index] = Path(log.path).glob("*.timeindex")
+        time_index.write_bytes(b"")
+        [note] = real_log(tmp_path, config=SMALL).notes
+        assert "was missing or damaged and is rebuilt" in note
+        assert time_index.stat().st_size == 36
+
     def test_a_broken_snapshot_is_set_aside(self, tmp_path: Path) -> None:
         log = busy(tmp_path)
         log.close(clean=True)

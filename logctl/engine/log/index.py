@@ -106,6 +106,20 @@ class GrowingIndex:
         disk.write_file(time_path, self.time_entries(0))
         self._is_written()
 
+    def adopt_untimed_files(self, disk: Disk, path: str, time_path: str) -> bool:
+        """After a rebuild: whether `load` has refused sound files, whose time index is empty because their batches have
+        no timestamps. Their entries then count as written. Raises DiskFault."""
+        if not (disk.exists(path) and disk.exists(time_path)) or disk.file_size(time_path):
+            return False
+        entries = disk.read_file(path)
+        count, rest = divmod(len(entries), OFFSET_ENTRY.size)
+        if rest or not count or not self.offset_entries(0).startswith(entries):
+            return False
+        if self.times and self.time_offsets[0] <= self.offsets[count - 1]:
+            return False
+        self.written_offsets, self.stale = count, False
+        return True
+
     def _is_written(self) -> None:
         self.written_offsets, self.written_times, self.stale = len(self.offsets), len(self.times), False
 

@@ -248,7 +248,7 @@ class Recovery:
         assert index is not None
         if segment.base >= verified_from or (is_unindexed and min(index.offsets[:1], default=_END) >= verified_from):
             return scanner
-        if not is_loaded:
+        if not is_loaded and not index.adopt_untimed_files(self._disk, *segment.index_paths()):
             self._notes.append(f"The index of {segment.path('.log')} was missing or damaged and is rebuilt")
         if index.stale and not index.written_offsets:
             segment.replace_index()
