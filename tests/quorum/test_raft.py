@@ -213,12 +213,48 @@ def test_after_an_orderly_stop_the_voter_with_the_longest_log_leads() -> None:
 def test_a_leader_is_elected_after_a_split_vote() -> None:
     quorum = Quorum(4)
     quorum.now_ms = 2000
-    for voter in (1, 2):
+    quorum.cut = {(1, 2), (2, 1), (1, 4), (2, 3)}
+    for voter, unreached in ((1, 4), (2, 3)):
         quorum.nodes[voter].tick(quorum.now_ms)
+        quorum.nodes[voter].step(Envelope(unreached, voter, VoteAnswer(0, -1, True, pre_vote=True)), quorum.now_ms)
         quorum.collect(voter)
+    quorum.deliver()
+    assert [quorum.saved[voter].voted_id for voter in quorum.voters] == [1, 2, 1, 2]
+    assert quorum.leader is None
+    quorum.heal()
     quorum.pass_time(6_000)
     assert quorum.leader is not None
     assert all(quorum.nodes[voter].leader_id == quorum.leader for voter in quorum.voters)
+
+
+@pytest.mark.parametrize(("longer_log", "winner"), [(None, 2), (2, 2), (3, 3)])
+def test_two_voters_that_ask_for_pre_votes_at_once_do_not_split_the_vote(longer_log: int | None, winner: int) -> None:
+    quorum = elected()
+    quorum.crash(1)
+    if longer_log is not None:
+        quorum.logs[longer_log].epochs.append(1)
+    quorum.now_ms += 10_000
+    for voter in (3, 2):
+        quorum.nodes[voter].tick(quorum.now_ms)
+        quorum.collect(voter)
+    quorum.deliver()
+    assert quorum.leaders == {1: 1, 2: winner}
+
+
+def test_a_voter_that_defers_to_a_rival_is_elected_when_the_rival_fails() -> None:
+    quorum = elected()
+    quorum.crash(1)
+    quorum.now_ms += 10_000
+    for voter in (3, 2):
+        quorum.nodes[voter].tick(quorum.now_ms)
+        quorum.collect(voter)
+    quorum.nodes[3].step(quorum.wire.pop(), quorum.now_ms)
+    assert quorum.nodes[3].role.defers
+    quorum.crash(2)
+    quorum.logs[1].epochs.pop()
+    quorum.start(1)
+    quorum.pass_time(10_000)
+    assert quorum.leader == 3
 
 
 def test_a_voter_votes_once_per_epoch_also_after_a_restart() -> None:

@@ -411,6 +411,8 @@ class RaftNode:
                 UnattachedState(self._election_deadline(now_ms), source),
                 f"votes for node {source} in epoch {self.epoch}",
             )
+        elif granted and isinstance(self.role, ProspectiveState) and source < self.node_id:
+            self.role.defers = True
         self._send(source, VoteAnswer(self.epoch, self.leader_id, granted, vote.pre_vote))
 
     def _may_be_voter(self, source: int) -> bool:
@@ -445,7 +447,7 @@ class RaftNode:
         if result is ElectionOutcome.WON:
             if isinstance(role, CandidateState):
                 self._become_leader(role, now_ms)
-            else:
+            elif not role.defers:
                 self._begin_election(now_ms)
         elif result is ElectionOutcome.LOST:
             self._not_elected(role, now_ms)

@@ -30,13 +30,15 @@ class UnattachedState:
 
 @dataclass(slots=True)
 class ProspectiveState:
-    """`leader_id` is the leader that it no longer reaches: it follows it again if the majority still does."""
+    """`leader_id` is the leader that it no longer reaches: it follows it again if the majority still does.
+    `defers`: it has granted a pre-vote to a lower id. Both would win their pre-votes, and then split the vote."""
 
     deadline_ms: int
     voted_id: int = NO_NODE
     leader_id: int = NO_NODE
     granted: set[int] = field(default_factory=set)
     rejected: set[int] = field(default_factory=set)
+    defers: bool = False
 
 
 @dataclass(slots=True)
