@@ -139,3 +139,21 @@ def test_a_response_does_not_touch_a_replica_that_was_removed_meanwhile() -> Non
     copies[0].removed = True
     here.asked[-1][1](told([PartitionData(number, high_watermark=1, records=b"") for number in (0, 1)]))
     assert [copy.leader_high_watermark for copy in copies[:2]] == [-1, 1]
+
+
+def test_a_leader_that_does_not_answer_gets_empty_requests_until_it_does() -> None:
+    fetcher, here, copies = copying()
+    fetcher.advance(0)
+    looks = [copy.looks for copy in copies]
+    for pause_ms in (20, 40, 80):
+        here.asked[-1][1](None)
+        assert fetcher.next_deadline_ms() == here.now_ms + pause_ms
+        here.now_ms += pause_ms
+        fetcher.advance(here.now_ms)
+    assert [len(named(request)) for request, _ in here.asked] == [MANY, 0, 0, 0]
+    assert [copy.looks for copy in copies] == looks
+    here.asked[-1][1](FetchResponse())
+    fetcher.advance(here.now_ms)
+    assert named(here.asked[-1][0]) == list(range(MANY))
+    here.asked[-1][1](None)
+    assert fetcher.next_deadline_ms() == here.now_ms + 160, "only an answer about partitions resets the pause"

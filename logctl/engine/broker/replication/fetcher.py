@@ -32,6 +32,9 @@ all of them from time to time.
 A new follower must not wait for the end of a long poll: an empty request sent after it makes the leader answer it
 (`connection.py`), and the next request names the new partition.
 
+A leader that has not answered gets empty requests until it answers again. The request that begins a session names every
+partition, and building it for each attempt would delay the node while it takes over from a lost leader.
+
 While copied records are being flushed, no partition can be fetched, and the leader would take this node for lost
 (`replication/silent_followers.py`). Empty requests are sent from time to time then.
 
@@ -172,7 +175,7 @@ class Fetcher:
         self._session_id = 0
         self._session_epoch = 0
         self._on_its_way: object | None = None
-        self._newcomers = self._hastened = self._refusal_is_logged = False
+        self._newcomers = self._hastened = self._refusal_is_logged = self._is_unanswered = False
         self._unflushed: dict[Replica, None] = {}
         self._cut: list[Replica] = []
         """Those that the present answer has cut."""
@@ -212,6 +215,10 @@ class Fetcher:
             return
         if now_ms < self._resume_ms or not self._copied:
             return
+        if self._is_unanswered:
+            self._on_its_way = object()
+            self._ask_nothing(self._on_probe_response)
+            return
         self._ask_what_may_be_asked(now_ms)
         if self._on_its_way is not None:
             self._asked_ms = now_ms
@@ -233,10 +240,10 @@ class Fetcher:
             self._hastened = True
             self._ask_nothing()
 
-    def _ask_nothing(self) -> None:
+    def _ask_nothing(self, done: Done = lambda response: None) -> None:
         who = ReplicaState(replica_id=self._node.node_id, replica_epoch=self._node.broker_epoch())
         nothing = FetchRequest(replica_state=who, max_wait_ms=0, session_epoch=-1)
-        self._node.ask(self.leader_id, nothing, lambda response: None)
+        self._node.ask(self.leader_id, nothing, done)
 
     def _doubt(self, now_ms: int) -> None:
         """Partitions whose pause is over; from time to time, and without a session, all."""
@@ -336,10 +343,18 @@ class Fetcher:
     def next_deadline_ms(self) -> int | None:
         if self._on_its_way is not None or self._unflushed or not self._copied:
             return None
+        if self._is_unanswered:
+            return self._resume_ms
         resumed = [copied.resume_ms for copied in self._copied.values() if not copied.replica.fenced]
         return max(self._resume_ms, min(resumed)) if resumed else None
 
     # ---- responses ----
+
+    def _on_probe_response(self, response: Any) -> None:
+        self._on_its_way = None
+        self._is_unanswered = response is None
+        if response is None:
+            self._pause(self._node.clock(), response)
 
     def _on_response(self, mark: object, response: Any) -> None:
         if self._on_its_way is not mark:
@@ -348,6 +363,7 @@ class Fetcher:
         now_ms = self._node.clock()
         if response is None or response.error_code:
             self._session_id = self._session_epoch = 0
+            self._is_unanswered = response is None
             self._pause(now_ms, response)
             return
         self._pause_ms = 0
