@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from random import Random
 from typing import Any
 
 import pytest
@@ -19,10 +20,14 @@ from logctl.engine.broker.metadata.batches import (
 )
 from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, decode_snapshot, encode_snapshot
 from logctl.engine.controller.image import Image
+from logctl.engine.controller.partition_change_builder import for_partition
 from logctl.engine.controller.replay import apply
 from logctl.engine.controller.snapshot import image_records
 from logctl.engine.controller.versions import record_version
-from logctl.wire.records import CONTROL_SNAPSHOT_FOOTER, NewRecord, build_batch, iter_batches
+from logctl.wire.records import CONTROL_SNAPSHOT_FOOTER, NewRecord, build_batch, iter_batches, iter_records
+from logctl.wire.stored.framing import metadata_record_bytes
+from logctl.wire.stored.partition_change_record import PartitionChangeRecord
+from logctl.wire.stored.remove_topic_record import RemoveTopicRecord
 from logctl.wire.stored.snapshot_footer_record import SnapshotFooterRecord
 
 BOOTSTRAP = bytes.fromhex(
@@ -134,3 +139,45 @@ def test_a_snapshot_with_a_trailer_or_without_header_is_refused(snapshot: tuple[
 
 def test_snapshots_are_named_as_apache_names_them() -> None:
     assert OffsetAndEpoch(45, 1).file_name == "00000000000000000045-0000000001.checkpoint"
+
+
+def changes_of_one_field_each(version: int) -> list[PartitionChangeRecord]:
+    """Every field that a later version adds to the record belongs here, or the test below fails."""
+    fields = {
+        "isr": ([1], [2], []),
+        "leader": (-1, 3),
+        "replicas": ([1], [1, 2]),
+        "removing_replicas": ([1], []),
+        "adding_replicas": ([1], []),
+        "leader_recovery_state": (0, 1),
+        "directories": ([b"d" * 16], []) if version >= 1 else (),
+        "eligible_leader_replicas": ([1], []) if version >= 2 else (),
+        "last_known_elr": ([1], []) if version >= 2 else (),
+    }
+    assert {"partition_id", "topic_id", *fields} == set(PartitionChangeRecord.__annotations__)
+    return [PartitionChangeRecord(**{name: one}) for name, values in fields.items() for one in values]
+
+
+@pytest.mark.parametrize("version", PartitionChangeRecord.versions)
+@pytest.mark.parametrize("count", [50, 2500])
+def test_repeated_partition_changes_are_written_and_read_like_single_records(version: int, count: int) -> None:
+    random = Random(version)
+    changes = [PartitionChangeRecord(), *changes_of_one_field_each(version)]
+    records: list[Any] = [
+        for_partition(random.choice(changes), random.randbytes(16), random.randrange(1 << 31)) for _ in range(count)
+    ]
+    records.insert(count // 2, RemoveTopicRecord(topic_id=b"t" * 16))
+    versions = {PartitionChangeRecord.api_key: version, RemoveTopicRecord.api_key: 0}
+    encoded = encode_batch(records, versions.__getitem__, now_ms=0)
+    singly = [metadata_record_bytes(record, versions[record.api_key]) for record in records]
+    assert [record.value for record in iter_records(encoded)] == singly
+    assert next(decode_batches(encoded)).records == records
+
+
+@pytest.mark.parametrize("length", [3, 22, 23, 25])
+def test_a_partition_change_of_a_wrong_length_is_refused(length: int) -> None:
+    sound = metadata_record_bytes(PartitionChangeRecord(), 2)
+    assert len(sound) == 24
+    batch = build_batch([NewRecord(None, one, (), 0) for one in (sound, (sound + b"\0")[:length])])
+    with pytest.raises(UnreadableRecord, match="a metadata record cannot be read"):
+        list(decode_batches(batch))

@@ -184,3 +184,35 @@ def test_acknowledged_records_survive_crashes_and_partitions(seed: int) -> None:
     room.pass_time(5_000)
     room.check_complete()
     assert room.acknowledged, "something was done"
+
+
+def commit_a_large_topic(room: Room, leader: int, done: list[object]) -> None:
+    """Deliver requests until a majority has the records, without a tick of the leader's log."""
+    request = CreateTopicsRequest(topics=[CreatableTopic("large", 600, 1)])
+    room.nodes[leader].decide(lambda controller: create_topics(controller, request), done.append)
+    room.talks[leader].tick(room.now_ms)
+    for voter in [one for one in room.voters if one != leader] * 3:
+        room.turn(voter)
+    assert room.nodes[leader].high_watermark == room.nodes[leader].log_end
+
+
+def test_the_leader_sends_the_high_watermark_of_a_large_decision_before_applying_it() -> None:
+    room, done = Room(), []
+    leader = room.elect()
+    room.create_topic()
+    commit_a_large_topic(room, leader, done)
+    assert [voter for voter, node in room.nodes.items() if "large" not in node.image.topics] == [leader]
+    assert (done, room.nodes[leader].next_deadline_ms()) == ([], 0)
+    room.nodes[leader].tick(room.now_ms)
+    assert len(done) == 1
+    room.check_complete()
+
+
+def test_a_leader_that_resigns_first_applies_and_answers_what_is_committed() -> None:
+    room, done = Room(), []
+    leader = room.elect()
+    room.create_topic()
+    commit_a_large_topic(room, leader, done)
+    room.nodes[leader].resign()
+    assert len(done) == 1
+    assert "large" in room.nodes[leader].image.topics

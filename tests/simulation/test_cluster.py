@@ -22,6 +22,7 @@ from support.planted_in_replicas import FOUND_SOON as REPLICATION_FOUND_SOON
 from support.planted_in_replicas import REPLICATION
 from support.simulation_history import history
 
+from logctl.engine.broker.metadata import metadata_log
 from logctl.engine.broker.replication import isr_manager
 from logctl.engine.log.disk import DiskFault
 from logctl.engine.simulation.cluster import SimulatedCluster
@@ -55,8 +56,9 @@ def test_three_nodes_hold_every_invariant(seed: int) -> None:
 
 
 @pytest.mark.slow
-def test_invariants_hold_when_fetchers_follow_new_leaders_late(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_invariants_hold_when_the_controller_and_fetchers_apply_changes_late(monkeypatch: pytest.MonkeyPatch) -> None:
     """As after a change of thousands of partitions."""
+    monkeypatch.setattr(metadata_log, "_MANY_RECORDS", 0)
     monkeypatch.setattr(isr_manager, "_MANY_ROLES", 0)
     monkeypatch.setattr(isr_manager, "_POSTPONED_MS", 100)
     sends, polls = history(play(FIRST_SEED).ledger)

@@ -56,14 +56,14 @@ def change(
         after = settle(terms, topic, before, completed(target), wish, lost)
         terms.cases[case] = _record(terms, topic.topic_id, number, before, after, renew)
     known: PartitionChangeRecord | None = terms.cases[case]
-    return None if known is None else _for_partition(known, number)
+    return None if known is None else for_partition(known, topic.topic_id, number)
 
 
-def _for_partition(known: PartitionChangeRecord, number: int) -> PartitionChangeRecord:
+def for_partition(known: PartitionChangeRecord, topic_id: bytes, number: int) -> PartitionChangeRecord:
     """The same change of another partition."""
     return PartitionChangeRecord(
         number,
-        known.topic_id,
+        topic_id,
         known.isr,
         known.leader,
         known.replicas,
@@ -161,7 +161,7 @@ def without(terms: ElectionRules, broker_id: int, *, lost: bool = False) -> list
                 target = partition._replace(isr=tuple(one for one in partition.isr if one != broker_id))
                 alike[case] = change(terms, topic, number, target, lost=gone)
             if (known := alike[case]) is not None:
-                records.append(_for_partition(known, number))
+                records.append(for_partition(known, topic.topic_id, number))
     return records
 
 

@@ -188,7 +188,7 @@ def changed(
 ) -> PartitionRegistration:
     """The partition after a PartitionChangeRecord."""
     is_elected = record.leader != _LEADER_UNCHANGED
-    return PartitionRegistration(
+    fields = (
         before.replicas if record.replicas is None else shared(record.replicas),
         before.isr if record.isr is None else shared(record.isr),
         record.leader if is_elected else before.leader,
@@ -201,6 +201,7 @@ def changed(
         before.elr if record.eligible_leader_replicas is None else shared(record.eligible_leader_replicas),
         before.last_known_elr if record.last_known_elr is None else shared(record.last_known_elr),
     )
+    return tuple.__new__(PartitionRegistration, fields)  # the class's own __new__ is a Python function, and slower
 
 
 _LEADER_UNCHANGED: Final = -2

@@ -11,20 +11,18 @@ type or version that is not known yet are handed on as they are (`UnknownRecord`
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Final, NamedTuple
 
+from logctl.engine.broker.metadata.record_values import VersionOf, decode_values, encode_values
 from logctl.wire.errors import WireError
 from logctl.wire.primitives import MalformedMessage
+from logctl.wire.record_list import read_records
 from logctl.wire.records import BatchHeader, NewRecord, build_batch, iter_batches, iter_records, read_header
-from logctl.wire.stored.framing import (
-    METADATA_RECORDS,
-    UnknownRecord,
-    control_record_bytes,
-    metadata_record_bytes,
-    read_control_record,
-    read_metadata_record,
-)
+from logctl.wire.stored.framing import METADATA_RECORDS, UnknownRecord, control_record_bytes, read_control_record
+
+_WORTH_A_TABLE_RECORDS: Final = 2000
+"""`read_records` is the faster reader, but its first call builds a table of 2 MB."""
 
 
 class UnreadableRecord(Exception):
@@ -50,17 +48,11 @@ class MetadataBatch(NamedTuple):
     controls: list[ControlRecord]
 
 
-VersionOf = Callable[[int], int]
-"""The version to write a record type in."""
-
-
 def encode_batch(
     records: Sequence[Any], version_of: VersionOf, *, now_ms: int, base_offset: int = 0, leader_epoch: int = 0
 ) -> bytearray:
     """One batch of metadata records, all of them committed together or not at all."""
-    values = [
-        NewRecord(None, metadata_record_bytes(record, version_of(record.api_key)), (), now_ms) for record in records
-    ]
+    values = [(None, value, (), now_ms) for value in encode_values(records, version_of)]
     return build_batch(values, base_offset=base_offset, leader_epoch=leader_epoch)
 
 
@@ -93,17 +85,17 @@ def control_batches(data: bytes) -> Iterator[MetadataBatch]:
 
 def _decode_batch(raw: memoryview) -> MetadataBatch:
     header = read_header(raw)
-    records = iter_records(raw)
+    records = read_records(raw) if header.count >= _WORTH_A_TABLE_RECORDS else iter_records(raw)
     if header.is_control:
         return MetadataBatch(header, [], [_control(record.key, record.value) for record in records])
-    return MetadataBatch(header, [_read(record.value) for record in records], [])
+    return MetadataBatch(header, _read([record.value for record in records]), [])
 
 
-def _read(value: bytes | None) -> Any:
-    if value is None:
+def _read(values: list[Any]) -> list[Any]:
+    if None in values:
         raise UnreadableRecord("a metadata record has no value")
     try:
-        return read_metadata_record(value)[0]
+        return decode_values(values)
     except MalformedMessage as problem:
         raise UnreadableRecord(f"a metadata record cannot be read: {problem}") from None
 

@@ -170,6 +170,17 @@ def read_bootstrap(disk: Disk, log_dir: str) -> list[Any] | None:
     return found.records
 
 
+def first_records(disk: Disk, log_dir: str) -> list[Any]:
+    """What the first leader of a cluster appends. Raises OperationFailed."""
+    records = read_bootstrap(disk, log_dir)
+    if records is None:
+        raise OperationFailed(
+            f"{log_dir} has neither metadata records nor a bootstrap.checkpoint",
+            "Restore the directory from a backup, or format an empty one with: logctl node format",
+        )
+    return records
+
+
 def _newest_snapshot(
     disk: Disk, path: str, notes: list[str], voters: VoterHistory
 ) -> tuple[OffsetAndEpoch | None, Image]:

@@ -38,7 +38,7 @@ from logctl.engine.broker.metadata.batches import (
     encode_control_batch,
     in_batches,
 )
-from logctl.engine.broker.metadata.loader import DIRECTORY, Stored, check_controls, check_known, load, read_bootstrap
+from logctl.engine.broker.metadata.loader import DIRECTORY, Stored, check_controls, check_known, first_records, load
 from logctl.engine.broker.metadata.loader import read_election_state as _read_state
 from logctl.engine.broker.metadata.log_replication import (
     PORTION_BYTES,
@@ -49,7 +49,13 @@ from logctl.engine.broker.metadata.log_replication import (
     answer,
 )
 from logctl.engine.broker.metadata.snapshot_policy import Options, SnapshotKeeper
-from logctl.engine.broker.metadata.snapshots import OffsetAndEpoch, SnapshotReading, decode_snapshot, list_snapshots
+from logctl.engine.broker.metadata.snapshots import (
+    OffsetAndEpoch,
+    SnapshotReading,
+    decode_snapshot,
+    list_snapshots,
+    read_piece,
+)
 from logctl.engine.broker.metadata.voter_records import controls_of, leader_control, note_controls, note_snapshot
 from logctl.engine.controller.decision import Controller, ControllerSettings, Decision
 from logctl.engine.controller.image import Image
@@ -68,6 +74,8 @@ from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 _RECORDS_PER_BATCH: Final = 20_000
+_MANY_RECORDS: Final = 500
+"""The leader applies more in the next tick, after sending the high watermark: all nodes then apply at the same time."""
 _WORTH_A_SNAPSHOT_BYTES: Final = 256 << 10
 """Replaying less than this at the next start is quicker than writing a snapshot at the stop."""
 
@@ -153,6 +161,7 @@ class MetadataLog:
         self._mark_dirty = mark_dirty
         self._working = self.image
         self._waiting: deque[_Waiting] = deque()
+        self._postponed_commit: int | None = None
 
     @classmethod
     def open(
@@ -256,6 +265,7 @@ class MetadataLog:
         """Whatever is due in the quorum, and a snapshot whose time has come."""
         if self.has_failed or self.log.failed is not None:  # a single voter could not write its next election
             return
+        self._commit_postponed()
         self.raft.tick(now_ms)
         self._carry_out()
         due_ms = self.snapshots.due_ms()
@@ -265,7 +275,7 @@ class MetadataLog:
     def next_deadline_ms(self) -> int | None:
         if self.has_failed or self.log.failed is not None:
             return None
-        deadlines = (self.raft.deadline_ms, self.snapshots.due_ms())
+        deadlines = (self.raft.deadline_ms, self.snapshots.due_ms(), None if self._postponed_commit is None else 0)
         return min((due for due in deadlines if due is not None), default=None)
 
     def leader_is_gone(self, node_id: int) -> None:
@@ -308,14 +318,7 @@ class MetadataLog:
 
     def read_snapshot(self, snapshot: OffsetAndEpoch, position: int, limit_bytes: int) -> SnapshotReading | None:
         """A piece of a snapshot's file; None when there is no such snapshot. Raises DiskFault."""
-        path = f"{self._path}/{snapshot.file_name}"
-        if not self._disk.exists(path):
-            return None
-        file = self._disk.open(path)
-        try:
-            return SnapshotReading(file.size(), file.pread(limit_bytes, position))
-        finally:
-            file.close()
+        return read_piece(self._disk, f"{self._path}/{snapshot.file_name}", position, limit_bytes)
 
     def install(self, snapshot: OffsetAndEpoch, data: bytes) -> None:
         """Begin anew from a snapshot of the leader, because its log does not reach back to the end of ours.
@@ -454,7 +457,7 @@ class MetadataLog:
     def _give_up(self, refusal: WireError) -> None:
         """What was decided and not committed is forgotten, with the image that held it."""
         waiting, self._waiting = self._waiting, deque()
-        self._working = self.image
+        self._working, self._postponed_commit = self.image, None
         for entry in waiting:
             entry.failed(refusal)
 
@@ -479,6 +482,7 @@ class MetadataLog:
         self.on_flush_failed(fault)
 
     def _do(self, ready: Ready) -> None:
+        self._commit_postponed()
         if ready.state is not None:
             self._disk.write_file(f"{self._path}/{STATE_FILE}", self._encoded(ready.state))
         self.notes += [message[0].upper() + message[1:] for message in ready.log_lines]
@@ -486,7 +490,7 @@ class MetadataLog:
             self._take_office(ready.leader_change)
         self.outbox += ready.messages
         if ready.high_watermark is not None:
-            self._commit(ready.high_watermark)
+            self._commit_soon(ready.high_watermark)
         if self._waiting and not self.is_leader:
             self._give_up(WireError(errors.NOT_CONTROLLER, "This node does not lead the metadata quorum any more"))
 
@@ -507,7 +511,7 @@ class MetadataLog:
 
             records.append(AbortTransactionRecord(reason="its leader is gone"))
         if not self._working.metadata_version:
-            records += self._first_records()
+            records += first_records(self._disk, self._log_dir)
         if records:
             self.decide(lambda controller: Decision(records, None), lambda decision: None)
 
@@ -538,14 +542,17 @@ class MetadataLog:
                 offset = batch.header.base_offset + batch.header.last_offset_delta + 1
                 yield batch
 
-    def _first_records(self) -> list[Any]:
-        records = read_bootstrap(self._disk, self._log_dir)
-        if records is None:
-            raise OperationFailed(
-                f"{self._log_dir} has neither metadata records nor a bootstrap.checkpoint",
-                "Restore the directory from a backup, or format an empty one with: logctl node format",
-            )
-        return records
+    def _commit_soon(self, high_watermark: int) -> None:
+        waiting = (len(entry.records) for entry in self._waiting if entry.end_offset <= high_watermark)
+        if self.is_leader and not self.raft.is_alone and sum(waiting) > _MANY_RECORDS:
+            self._postponed_commit = high_watermark
+        else:
+            self._commit(high_watermark)
+
+    def _commit_postponed(self) -> None:
+        high_watermark, self._postponed_commit = self._postponed_commit, None
+        if high_watermark is not None:
+            self._commit(high_watermark)
 
     def _commit(self, high_watermark: int) -> None:
         while self._waiting and self._waiting[0].end_offset <= high_watermark:
@@ -578,7 +585,6 @@ class MetadataLog:
                     listener(before, self.image, batch.records)
         self.applied_offset = high_watermark
         self._working = self.image
-
 
     def _understands(self, records: list[Any], controls: list[ControlRecord]) -> bool:
         """Whether this version knows all that is there; an image with a hole would look like deleted topics."""

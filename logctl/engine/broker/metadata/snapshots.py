@@ -17,12 +17,12 @@ from logctl.engine.broker.metadata.batches import (
     ControlRecord,
     DamagedBatch,
     MetadataBatch,
-    VersionOf,
     decode_batches,
     encode_batch,
     encode_control_batch,
     in_batches,
 )
+from logctl.engine.broker.metadata.record_values import VersionOf
 from logctl.engine.log.disk import Disk
 from logctl.wire.records import CONTROL_SNAPSHOT_FOOTER, CONTROL_SNAPSHOT_HEADER
 from logctl.wire.stored.snapshot_footer_record import SnapshotFooterRecord
@@ -105,3 +105,14 @@ def list_snapshots(disk: Disk, directory: str) -> list[OffsetAndEpoch]:
     """Newest first."""
     matches = (_NAME.fullmatch(name) for name in disk.listdir(directory))
     return sorted((OffsetAndEpoch(int(match[1]), int(match[2])) for match in matches if match), reverse=True)
+
+
+def read_piece(disk: Disk, path: str, position: int, limit_bytes: int) -> SnapshotReading | None:
+    """None when there is no such snapshot. Raises DiskFault."""
+    if not disk.exists(path):
+        return None
+    file = disk.open(path)
+    try:
+        return SnapshotReading(file.size(), file.pread(limit_bytes, position))
+    finally:
+        file.close()
