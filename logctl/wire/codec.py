@@ -1,8 +1,8 @@
 """Writes the straight-line reader and writer of one message version, as source text, and compiles it.
 
 A reader walks the field table once, here, so that at run time nothing is looked up: neighbouring fixed-size fields
-become one `Struct.unpack_from`, nested structs are inlined and filled without a constructor, and a field that the
-version lacks becomes its default.
+and the length or tag count behind them become one `Struct.unpack_from`, nested structs are inlined and filled without
+a constructor, and a field that the version lacks becomes its default.
 
 A writer gathers parts in a list. Fixed-size neighbours become one `Struct.pack`; tagged fields are gathered apart,
 since their number and sizes come first.
@@ -107,19 +107,31 @@ class _ReaderSource(_Source):
     counts_elements = False
     """Some array has small elements, so the function needs its `room`."""
 
+    def __init__(self, version: int, flexible: bool) -> None:
+        super().__init__(version, flexible)
+        self.run: dict[str, str] = {}
+        """Variable -> struct code, of the fixed-size values that are still to be unpacked."""
+
+    def fixed(self, code: str) -> str:
+        """The variable for a value of fixed size. Neighbours are unpacked together, before the next line."""
+        name = self.fresh()
+        self.run[name] = code
+        return name
+
+    def line(self, text: str) -> None:
+        run, self.run = self.run, {}
+        if list(run.values()) == ["B"]:
+            super().line(f"{run.popitem()[0]} = buffer[pos]; pos += 1")
+        elif run:
+            layout = struct.Struct(">" + "".join(run.values()))
+            unpack = self.refer(layout.unpack_from, "U")
+            super().line(f"{', '.join(run)}, = {unpack}(buffer, pos); pos += {layout.size}")
+        super().line(text)
+
     def struct(self, cls: StructType) -> str:
         """Emit the reading of a struct; answers the name of the variable that holds it."""
         in_line, behind_tags = self.carried(cls)
-        held: dict[str, str] = {}
-        run: list[tuple[str, Fixed]] = []
-        for entry in in_line:
-            if isinstance(entry.type, Fixed):
-                run.append((entry.name, entry.type))
-                continue
-            self.fixed_run(run, held)
-            run = []
-            held[entry.name] = self.value(entry.type, self.version in entry.nullable)
-        self.fixed_run(run, held)
+        held = {entry.name: self.value(entry.type, self.version in entry.nullable) for entry in in_line}
         if self.flexible:
             self.tags(behind_tags, held)
         made = self.fresh("s")
@@ -138,21 +150,9 @@ class _ReaderSource(_Source):
             return repr(value)
         return self.refer(value, "d")
 
-    def fixed_run(self, run: list[tuple[str, Fixed]], held: dict[str, str]) -> None:
-        """Emit one unpacking for neighbouring fields of fixed size; their variables are added to `held`."""
-        if not run:
-            return
-        layout = struct.Struct(">" + "".join(kind.code for _, kind in run))
-        names = [self.fresh() for _ in run]
-        held.update((field, name) for (field, _), name in zip(run, names, strict=True))
-        self.line(f"{', '.join(names)}, = {self.refer(layout.unpack_from, 'U')}(buffer, pos)")
-        self.line(f"pos += {layout.size}")
-
     def value(self, kind: Type, nullable: bool) -> str:
         if isinstance(kind, Fixed):
-            held: dict[str, str] = {}
-            self.fixed_run([("", kind)], held)
-            return held[""]
+            return self.fixed(kind.code)
         if isinstance(kind, Array):
             return self.array(kind, nullable)
         if isinstance(kind, Sized):
@@ -167,9 +167,7 @@ class _ReaderSource(_Source):
     def nullable_struct(self, cls: StructType, absent: str) -> str:
         """A marker byte and the struct. Null is -1 in line but 0 behind a tag, where Apache writes a varint."""
         made = self.fresh("s")
-        marker = self.fresh("n")
-        self.line(f"{marker} = buffer[pos]; pos += 1")
-        with self.block(f"if {marker} {absent}:"):
+        with self.block(f"if {self.fixed('B')} {absent}:"):
             self.line(f"{made} = None")
         with self.block("else:"):
             self.line(f"{made} = {self.struct(cls)}")
@@ -177,14 +175,11 @@ class _ReaderSource(_Source):
 
     def length(self, wide: bool) -> str:
         """Emit the reading of a length. Null is -1; like Apache we take any other negative number for null too."""
-        name = self.fresh("n")
-        if self.flexible:
-            self.line(f"{name} = buffer[pos] - 1; pos += 1")
-            with self.block(f"if {name} > 126:"):
-                self.line(f"{name}, pos = uvarint(buffer, pos - 1); {name} -= 1")
-        else:
-            layout = struct.Struct(">i" if wide else ">h")
-            self.line(f"{name}, = {self.refer(layout.unpack_from, 'U')}(buffer, pos); pos += {layout.size}")
+        if not self.flexible:
+            return self.fixed("i" if wide else "h")
+        name = self.fixed("B")
+        self.line(f"if {name} > 127: {name}, pos = uvarint(buffer, pos - 1)")
+        self.line(f"{name} -= 1")
         return name
 
     def null_or_refuse(self, length: str, into: str, nullable: bool, what: str) -> None:
@@ -197,6 +192,8 @@ class _ReaderSource(_Source):
         length = self.length(wide=kind.name != "string")
         end = self.fresh("e")
         self.null_or_refuse(length, made, nullable, kind.name)
+        if kind.name == "string":
+            self.line(f"elif not {length}: {made} = ''")
         with self.block("else:"):
             self.line(f"{end} = pos + {length}")
             self.line(f"if {end} > size: raise Malformed('{kind.name} is longer than its message')")
@@ -238,11 +235,10 @@ class _ReaderSource(_Source):
         self.line(f"pos = {end}")
 
     def tags(self, behind_tags: list[Field], held: dict[str, str]) -> None:
+        left = self.fixed("B")
         for entry in behind_tags:
             held[entry.name] = name = self.fresh("t")
             self.line(f"{name} = {self.default(entry)}")
-        left = self.fresh("n")
-        self.line(f"{left} = buffer[pos]; pos += 1")
         with self.block(f"if {left}:"):
             self.line(f"if {left} > 127: {left}, pos = uvarint(buffer, pos - 1)")
             with self.block(f"for _ in range({left}):"):
