@@ -7,13 +7,17 @@ the end of the log. A ListOffsets request returns one of them, so each leader ge
 whatever the number of partitions. Offsets are kept in flat arrays, one number each: clusters often have a hundred
 thousand partitions, and an object for each offset would be the main cost.
 
+Exporters and screens ask for the same partitions again and again. The requests are kept, with their bytes, until the
+metadata or the partitions change; the responses never are.
+
 A leader that moved is followed once. A partition that does not exist (any more) has no offsets, and that is no failure.
 """
 
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from logctl.client.deadline import Deadline
@@ -26,6 +30,9 @@ from logctl.wire.schema import Message
 _LATEST: Final = -1
 _EARLIEST: Final = -2
 _UNKNOWN: Final = -1
+_REMOTE_TIMEOUT_MS: Final = 30_000
+"""A field of the request, for searches in remote storage. The edges need no search."""
+_KEPT_AS: Final = "requests for edges"
 
 FIRST: Final = "first"
 STABLE: Final = "stable"
@@ -50,7 +57,7 @@ class OffsetsByPartition:
         held = self._by_topic.setdefault(topic, array("q"))
         missing = max(offsets) + 1 - len(held)
         if missing > 0:
-            held.extend([_UNKNOWN] * missing)
+            held += array("q", [_UNKNOWN]) * missing
         for partition, offset in offsets.items():
             held[partition] = offset
 
@@ -64,7 +71,8 @@ class OffsetsByPartition:
 
     def of(self, topic: str) -> list[int | None]:
         """Offsets of a topic's partitions from 0 on, as far as any is known."""
-        return [None if offset == _UNKNOWN else offset for offset in self._by_topic.get(topic, ())]
+        offsets: list[int | None] = list(self._by_topic.get(topic, ()))
+        return [None if offset == _UNKNOWN else offset for offset in offsets] if _UNKNOWN in offsets else offsets
 
 
 class Edges(NamedTuple):
@@ -76,15 +84,33 @@ class Edges(NamedTuple):
     failures: dict[str, LogctlError]
 
 
+class _RepeatedRequest:
+    """Stands in for a request, which it encodes once for each version."""
+
+    def __init__(self, request: Message) -> None:
+        self.api_key = request.api_key
+        self._request = request
+        self._encoded: dict[int, bytes] = {}
+
+    def encode_parts(self, version: int) -> Sequence[bytes]:
+        if version not in self._encoded:
+            self._encoded[version] = self._request.encode(version)
+        return [self._encoded[version]]
+
+
+class _EdgeRequests(NamedTuple):
+    """`by_leader`: by broker and edge. `without_leader`: the partitions that no request names."""
+
+    partitions: Mapping[str, list[int]]
+    by_leader: dict[tuple[int, str], tuple[Address, Any]]
+    without_leader: list[tuple[str, int]]
+
+
 def edges(cluster: Cluster, wanted: Wanted, deadline: Deadline, *, first: bool = True) -> Edges:
     """The edges of the partitions wanted; metadata of their topics must have been asked for. `first`: with the first
     offsets."""
     found = Edges(OffsetsByPartition(), OffsetsByPartition(), OffsetsByPartition(), {})
-    pending: dict[str, list[int]] = {}
-    for topic, numbers in wanted.items():
-        there = [number for number in numbers if (topic, number) in cluster.leaders]
-        if there:
-            pending[topic] = sorted(there)
+    pending = {topic: sorted(numbers) for topic, numbers in wanted.items()}
     for last in (False, True):
         again = _round(cluster, pending, found, first, deadline)
         if not again or last or deadline.expired:
@@ -102,21 +128,11 @@ def _round(
     cluster: Cluster, pending: Mapping[str, list[int]], found: Edges, first: bool, deadline: Deadline
 ) -> dict[tuple[str, int], LogctlError]:
     """Ask each leader; return the partitions that may have another leader in a moment."""
-    again: dict[tuple[str, int], LogctlError] = {}
-    led: dict[int, dict[str, list[int]]] = {}
-    for topic, numbers in pending.items():
-        for number in numbers:
-            leader = cluster.leaders[topic, number].node_id
-            if leader in cluster.brokers:
-                led.setdefault(leader, {}).setdefault(topic, []).append(number)
-            else:
-                again[topic, number] = leaderless([(topic, number)])
-    requests = {
-        (node, what): (cluster.address(node), _request(topics, what, deadline))
-        for node, topics in led.items()
-        for what in _ASKED
-        if first or what != FIRST
-    }
+    kept: _EdgeRequests | None = cluster.derived.get(_KEPT_AS)
+    if kept is None or kept.partitions != pending:
+        kept = cluster.derived[_KEPT_AS] = _requests(cluster, pending)
+    again: dict[tuple[str, int], LogctlError] = {place: leaderless([place]) for place in kept.without_leader}
+    requests = {(node, what): request for (node, what), request in kept.by_leader.items() if first or what != FIRST}
     keep = {FIRST: found.first, STABLE: found.stable, END: found.end}
     for (node, what), answer in _answers(cluster, requests, deadline.at_most(deadline.left_s / 2)):
         if isinstance(answer, LogctlError):
@@ -147,16 +163,33 @@ def _answers(
             del answer
 
 
-def _request(topics: Mapping[str, list[int]], what: str, deadline: Deadline) -> Any:
+def _requests(cluster: Cluster, partitions: Mapping[str, list[int]]) -> _EdgeRequests:
+    """Partitions that the metadata does not list are left out."""
+    found = _EdgeRequests(partitions, {}, [])
+    led: dict[int, dict[str, list[int]]] = defaultdict(lambda: defaultdict(list))
+    for topic, numbers in partitions.items():
+        for number in numbers:
+            if (leader := cluster.leaders.get((topic, number))) is None:
+                continue
+            if leader.node_id in cluster.brokers:
+                led[leader.node_id][topic].append(number)
+            else:
+                found.without_leader.append((topic, number))
+    for node, topics in led.items():
+        for what in _ASKED:
+            found.by_leader[node, what] = cluster.address(node), _RepeatedRequest(_request(topics, what))
+    return found
+
+
+def _request(topics: Mapping[str, list[int]], what: str) -> Message:
     from logctl.wire.messages.list_offsets import ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic
 
     timestamp, committed = _ASKED[what]
     # The same question is put to partition N of every topic, so its entry is made once.
-    entry: dict[int, Any] = {}
-    for numbers in topics.values():
-        for number in numbers:
-            if number not in entry:
-                entry[number] = ListOffsetsPartition(partition_index=number, timestamp=timestamp)
+    entry = {
+        number: ListOffsetsPartition(partition_index=number, timestamp=timestamp)
+        for number in set().union(*topics.values())
+    }
     return ListOffsetsRequest(
         replica_id=-1,
         isolation_level=int(committed),
@@ -164,7 +197,7 @@ def _request(topics: Mapping[str, list[int]], what: str, deadline: Deadline) -> 
             ListOffsetsTopic(name=name, partitions=[entry[number] for number in numbers])
             for name, numbers in topics.items()
         ],
-        timeout_ms=deadline.left_ms,
+        timeout_ms=_REMOTE_TIMEOUT_MS,
     )
 
 
