@@ -181,12 +181,12 @@ class MetricsEndpoint:
 
     def _body(self, timeout_s: float | None) -> bytes:
         families = self._collect_within(timeout_s) if self._collect_within and timeout_s else self._collect()
-        pieces = []
+        parts: list[bytes] = []
         for piece in render_pieces(families):
-            pieces.append(piece)
+            parts += piece
             # Without the pause, the main thread would wait 5 ms for the interpreter lock after each system call.
             time.sleep(_PAUSE_S)
-        return b"".join(pieces)
+        return b"".join(parts)
 
 
 def _listen(host: str, port: int, hint: str) -> socket.socket:

@@ -6,6 +6,7 @@ import math
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Final, Literal
 
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
@@ -45,14 +46,14 @@ SeriesValue = float | Buckets | None
 class Family:
     """All series of one name. A row is the values of `labels` and the series' value; a row whose value is None is left
     out, and so is a family without rows. The name of a counter includes `_total`. `blocks`: further series as
-    finished lines, from `add_column` or `partition_lines.py`."""
+    finished and encoded lines, from `add_column` or `partition_lines.py`."""
 
     name: str
     kind: MetricKind
     help: str
     labels: tuple[str, ...] = ()
     rows: list[tuple[LabelValues, SeriesValue]] = field(default_factory=list)
-    blocks: list[str] = field(default_factory=list)
+    blocks: list[bytes] = field(default_factory=list)
 
     def add(self, value: SeriesValue, *label_values: str | int) -> Family:
         """Append a row, and return the family."""
@@ -63,32 +64,35 @@ class Family:
     def add_column(self, label_texts: Sequence[str], values: Sequence[int | None]) -> None:
         """Append many series at a tenth of the cost of rows. `label_texts`: as from `label_text`. No booleans."""
         name, pairs = self.name, zip(label_texts, values, strict=True)
-        self.blocks.append("".join([f"{name}{labels} {value}\n" for labels, value in pairs if value is not None]))
+        lines = [f"{name}{labels} {value}\n" for labels, value in pairs if value is not None]
+        self.blocks.append(encoded("".join(lines)))
 
 
 def render(families: Iterable[Family]) -> bytes:
     """The body of a scrape."""
-    return b"".join(render_pieces(families))
+    return b"".join(chain.from_iterable(render_pieces(families)))
 
 
-def render_pieces(families: Iterable[Family]) -> Iterator[bytes]:
-    """The body of a scrape in pieces of a few milliseconds at most, so that the caller can pause between them."""
+def render_pieces(families: Iterable[Family]) -> Iterator[list[bytes]]:
+    """The parts of a scrape's body, in lists that take a few milliseconds at most, so that the caller can pause between
+    them. Blocks are not copied."""
     # Families of one scrape often have the same labels, and escaping is most of the work.
     label_texts: dict[tuple[str, ...], dict[LabelValues, str]] = {}
-    lines: list[str] = []
+    parts: list[bytes] = []
     length = 0
     for family in families:
-        for number, text in enumerate(_series(family, label_texts.setdefault(family.labels, {}))):
-            lines.append(text if number else _heading(family) + text)
-            length += len(text)
+        if any(family.blocks) or any(value is not None for _, value in family.rows):
+            parts += encoded(_heading(family)), *family.blocks
+        for line in _row_lines(family, label_texts.setdefault(family.labels, {})):
+            parts.append(encoded(line))
+            length += len(line)
             if length >= _PIECE_LENGTH:
-                yield _encoded(lines)
-                lines, length = [], 0
-    yield _encoded(lines)
+                yield parts
+                parts, length = [], 0
+    yield parts
 
 
-def _series(family: Family, label_texts: dict[LabelValues, str]) -> Iterator[str]:
-    yield from filter(None, family.blocks)
+def _row_lines(family: Family, label_texts: dict[LabelValues, str]) -> Iterator[str]:
     for label_values, value in family.rows:
         if value is None:
             continue
@@ -106,9 +110,9 @@ def _heading(family: Family) -> str:
     return f"# HELP {family.name} {help_text}\n# TYPE {family.name} {family.kind}\n"
 
 
-def _encoded(lines: list[str]) -> bytes:
+def encoded(text: str) -> bytes:
+    """Text of a scrape as bytes."""
     # A name that was not UTF-8 has surrogates. Each becomes the text \udcXX, with the backslash escaped.
-    text = "".join(lines)
     try:
         return text.encode()
     except UnicodeEncodeError:
