@@ -12,6 +12,8 @@ import pytest
 from support.command_runner import run_command
 from support.ports import free_port
 from support.scrape import Scrape
+from support.scripted import ScriptedCluster
+from support.scripted_logs import ScriptedLogs
 
 from logctl.admin.changes.snapshot import Partition, Topic
 from logctl.admin.groups.kinds import NOWHERE, Group, Member
@@ -21,7 +23,11 @@ from logctl.admin.metrics.group_families import lag_families, member_families, t
 from logctl.admin.metrics.group_offsets import GroupCommits, lags_of
 from logctl.admin.metrics.names import EXPORTED
 from logctl.admin.metrics.scope import name_filter
+from logctl.admin.metrics.time_lag import TimeLagReader
+from logctl.client.connections import Client, parse_addresses
+from logctl.client.deadline import Deadline
 from logctl.client.partition_offsets import Edges, OffsetsByPartition
+from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded
 from logctl.metrics.exposition import render
 from logctl.metrics.partition_lines import PartitionLines
@@ -71,6 +77,22 @@ def test_a_read_that_ignores_its_deadline_is_abandoned(monkeypatch: pytest.Monke
     released.set()
     pending.thread.join()
     assert reader.run(lambda cluster, deadline: 1, 60) == 1
+
+
+def test_positions_that_have_not_moved_are_fetched_first_and_then_the_largest_lags() -> None:
+    with ScriptedCluster(topics={"t": [1] * 5}) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
+        cluster, reader = Cluster(client), TimeLagReader(2)
+        for partition in ScriptedLogs(scripted).partitions:
+            partition.add(*[b"x"] * 9)
+        cluster.refresh(Deadline(60), None)
+
+        def measured(*offsets: int) -> tuple[list[int], int]:
+            ends = {("t", number, offset): 9 for number, offset in enumerate(offsets)}
+            unread = reader.read(cluster, ends, Deadline(60))
+            return sorted(number for _, number, _ in unread.timestamps_ms), unread.unmeasured
+
+        assert measured(8, 1, 2, 0, 2) == ([1, 3], 3)
+        assert measured(8, 1, 4, 5, 3) == ([0, 1, 4], 2)
 
 
 def group_with(*client_ids: str) -> Group:

@@ -389,7 +389,9 @@ def _number(entry: PartitionLag) -> int:
 # -- the records themselves --------------------------------------------------------------------------------------------
 
 
-class _Oldest(NamedTuple):
+class OldestUnread(NamedTuple):
+    """The first record of a span. `read_all`: the span has nothing to read."""
+
     timestamp_ms: int | None
     offset: int | None
     read_all: bool
@@ -403,9 +405,17 @@ def look_into(
     spans = _spans(lags, None if times else FEW) if times is not False else {}
     if not spans:
         return lags
+    found = oldest_unread(cluster, spans, failures if times else {}, deadline)
+    return [group._replace(partitions=tuple(_looked_into(one, found) for one in group.partitions)) for group in lags]
+
+
+def oldest_unread(
+    cluster: Cluster, spans: Mapping[tuple[str, int, int], Span], failures: dict[str, LogctlError], deadline: Deadline
+) -> dict[tuple[str, int, int], OldestUnread]:
+    """By topic, partition and the span's offset. What could not be read is left out, and joins the failures."""
     from logctl.admin.records.sample import glance
 
-    found: dict[tuple[str, int, int], _Oldest] = {}
+    found: dict[tuple[str, int, int], OldestUnread] = {}
     waves = [spans]
     while waves:
         wave, left = _first_of_each(waves.pop())
@@ -414,12 +424,11 @@ def look_into(
             oldest = glanced.records[0].timestamp if glanced.records else -1
             nothing = not glanced.records and glanced.reached >= wave[place].end
             offset = glanced.records[0].offset if glanced.records else None
-            found[(*place, wave[place].offset)] = _Oldest(oldest if oldest >= 0 else None, offset, nothing)
-        if times:
-            failures.update((f"{topic}-{number}", error) for (topic, number), error in seen.failures.items())
+            found[(*place, wave[place].offset)] = OldestUnread(oldest if oldest >= 0 else None, offset, nothing)
+        failures.update((f"{topic}-{number}", error) for (topic, number), error in seen.failures.items())
         if left and not deadline.expired:
             waves.append(left)
-    return [group._replace(partitions=tuple(_looked_into(one, found) for one in group.partitions)) for group in lags]
+    return found
 
 
 def _without_markers(
@@ -432,7 +441,7 @@ def _without_markers(
         for entry in group.partitions
         if entry.committed is not None and entry.end is not None and entry.end > entry.committed
     }
-    found = dict.fromkeys(markers.without_records(cluster, ends, deadline), _Oldest(None, None, True))
+    found = dict.fromkeys(markers.without_records(cluster, ends, deadline), OldestUnread(None, None, True))
     if not found:
         return lags
     return [group._replace(partitions=tuple(_looked_into(one, found) for one in group.partitions)) for group in lags]
@@ -488,7 +497,7 @@ def _first_of_each(
     return wave, left
 
 
-def _looked_into(entry: PartitionLag, found: Mapping[tuple[str, int, int], _Oldest]) -> PartitionLag:
+def _looked_into(entry: PartitionLag, found: Mapping[tuple[str, int, int], OldestUnread]) -> PartitionLag:
     if not entry.lag or entry.committed is None:
         return entry
     oldest = found.get((entry.topic, entry.partition, max(entry.committed, entry.start or 0)))

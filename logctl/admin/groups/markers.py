@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from operator import itemgetter
 from typing import Final
 
 from logctl.client.deadline import Deadline
@@ -44,12 +45,13 @@ class MarkerFilter:
         now_s, patience = self._clock(), deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
         self._plain_until_s = {topic: until_s for topic, until_s in self._plain_until_s.items() if until_s > now_s}
         sampled = self._transactional | self._plain_until_s.keys()
-        unknown = self._unresolved(ends, lambda topic: topic not in sampled)
+        topics = set(map(itemgetter(0), ends))
+        unknown = self._unresolved(ends, topics - sampled)
         samples = _within_limit({position[0]: position for position in reversed(unknown)}.values(), ends)
         self._plain_until_s.update((topic, now_s + _PLAIN_FOR_S) for topic, _, _ in samples)
         with suppress(LogctlError):
             self._fetch(cluster, samples, ends, patience)
-            while positions := _within_limit(self._unresolved(ends, self._transactional.__contains__), ends):
+            while positions := _within_limit(self._unresolved(ends, topics & self._transactional), ends):
                 self._fetch(cluster, positions, ends, patience)
                 if not any(self._empty_until.get(at, -1) >= ends[at] for at in positions[-_LARGE_LAGS_FETCHED:]):
                     break
@@ -62,9 +64,8 @@ class MarkerFilter:
         self._with_record = {at for at in self._with_record if at in ends and at[0] in same}
         self._topic_ids = dict(cluster.topic_ids)
 
-    def _unresolved(self, ends: Mapping[Position, int], is_wanted: Callable[[str], bool]) -> list[Position]:
+    def _unresolved(self, ends: Mapping[Position, int], topics: set[str]) -> list[Position]:
         """Smallest lag first."""
-        topics = set(filter(is_wanted, {position[0] for position in ends}))
         if not topics:
             return []
         found = (

@@ -61,15 +61,20 @@ def time_lag_families(
     known_s: dict[Position | None, float] = {
         position: max(0, now_ms - timestamp_ms) / 1000 for position, timestamp_ms in unread.timestamps_ms.items()
     }
+    measured = {topic for topic, _, _ in unread.timestamps_ms}
     ages, largest = family("logctl_consumergroup_lag_seconds"), family("logctl_consumergroup_max_lag_seconds")
     without_timestamp = family("logctl_consumergroup_partitions_without_timestamp")
     for group, topics in lags.by_group.items():
         of_group: list[float | None] = []
         for topic, lag in topics.items():
-            pairs = zip(_without_markers(lag, unread), lag.positions, strict=True)
-            ages_s = [0 if records == 0 else known_s.get(position) for records, position in pairs]
-            lines.add(ages, (group, topic), lag.partitions, ages_s)
-            of_group += ages_s
+            values = _without_markers(lag, unread)
+            if topic in measured or 0 in values:
+                pairs = zip(values, lag.positions, strict=True)
+                ages_s = [0 if records == 0 else known_s.get(position) for records, position in pairs]
+                lines.add(ages, (group, topic), lag.partitions, ages_s)
+                of_group += ages_s
+            else:
+                of_group.append(None)
             if unread.without_timestamp:
                 without_timestamp.add(len(unread.without_timestamp.intersection(lag.positions)) or None, group, topic)
         if of_group and None not in of_group:

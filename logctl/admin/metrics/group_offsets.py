@@ -110,7 +110,7 @@ def _topic_lag(
         else:
             lags.append(stable - offset)
             if first is not None and first < stable:
-                position = topic, number, max(offset, first)
+                position = topic, number, offset if offset > first else first  # noqa: FURB136 - `max` is slow
                 ends[position] = stable
         positions.append(position)
     held_back: _Column = [0] * len(numbers)

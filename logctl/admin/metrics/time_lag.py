@@ -11,17 +11,17 @@ from __future__ import annotations
 import heapq
 import time
 from collections.abc import Callable, Mapping
+from itertools import chain, filterfalse, islice
 from typing import Final, NamedTuple
 
-from logctl.admin.groups.kinds import CLASSIC, NOWHERE, Group
-from logctl.admin.groups.lag import GroupLag, PartitionLag, look_into
+from logctl.admin.groups.lag import oldest_unread
 from logctl.admin.groups.markers import MarkerFilter, Position
+from logctl.admin.records.sample import Span
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, LogctlError
 
 _RENEW_AFTER_S: Final = 60.0
-_ANY_GROUP: Final = Group("", CLASSIC, "", "", "", NOWHERE, ())
 
 
 class UnreadRecords(NamedTuple):
@@ -56,7 +56,9 @@ class TimeLagReader:
     def read(self, cluster: Cluster, ends: Mapping[Position, int], deadline: Deadline) -> UnreadRecords:
         """`ends`: the last stable offset behind each position that lags."""
         self._forget(cluster, ends)
-        unknown = {at: end for at, end in ends.items() if at not in self._fetched and at not in self._empty_until}
+        unknown = dict(ends)
+        for position in (*self._fetched, *self._empty_until):
+            unknown.pop(position, None)
         chosen = self._chosen(unknown)
         self._earlier = ends
         failures: dict[str, LogctlError] = {}
@@ -78,22 +80,22 @@ class TimeLagReader:
         self._topic_ids = dict(cluster.topic_ids)
 
     def _chosen(self, unknown: Mapping[Position, int]) -> list[Position]:
-        earlier, due_s = self._earlier, self._clock() - _RENEW_AFTER_S
-        ranked = heapq.nlargest(self._fetch_limit, unknown.items(), lambda one: (one[0] in earlier, one[1] - one[0][2]))
-        chosen = [position for position, _ in ranked]
+        by_lag, has_stayed = sorted(unknown, key=lambda at: at[2] - unknown[at]), self._earlier.__contains__
+        chosen = list(islice(chain(filter(has_stayed, by_lag), filterfalse(has_stayed, by_lag)), self._fetch_limit))
+        due_s = self._clock() - _RENEW_AFTER_S
         due = ((fetched_s, at) for at, (_, fetched_s) in self._fetched.items() if fetched_s <= due_s)
         return chosen + [at for _, at in heapq.nsmallest(self._fetch_limit - len(chosen), due)]
 
     def _fetch(
         self, cluster: Cluster, ends: Mapping[Position, int], failures: dict[str, LogctlError], deadline: Deadline
     ) -> None:
-        rows = tuple(PartitionLag(*at, -1, "", None, end, end, None) for at, end in ends.items())
-        [group] = look_into(cluster, [GroupLag(_ANY_GROUP, rows)], True, failures, deadline)
-        for position, row in zip(ends, group.partitions, strict=True):
+        found = oldest_unread(cluster, {at: Span(at[2], end) for at, end in ends.items()}, failures, deadline)
+        for position, end in ends.items():
             self._fetched.pop(position, None)
-            if row.read_all:
-                self._empty_until[position] = ends[position]
-            elif row.oldest_offset is not None:
-                self._fetched[position] = _FetchedPosition(row.oldest_ms, self._clock())
+            oldest = found.get(position)
+            if oldest and oldest.read_all:
+                self._empty_until[position] = end
+            elif oldest and oldest.offset is not None:
+                self._fetched[position] = _FetchedPosition(oldest.timestamp_ms, self._clock())
             elif not failures:
                 failures["records"] = DeadlineExceeded("the oldest unread records were not read before the timeout")

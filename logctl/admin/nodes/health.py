@@ -221,7 +221,11 @@ def _with_min_isr(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Cl
     """Only of topics that lack a replica: of the others none can be below what it must have."""
     from logctl.client.configs import topic_configs
 
-    names = [name for name, topic in view.topics.items() if any(missing(one) for one in topic.partitions)]
+    names = [
+        name
+        for name, topic in view.topics.items()
+        if any(missing(one) for one in topic.partitions if one.isr != one.replicas)
+    ]
     if not names:
         return view
     need(cluster, "DescribeConfigs", deadline)

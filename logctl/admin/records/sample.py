@@ -13,7 +13,7 @@ between the offset and the end, there is nothing to read there.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from logctl.client.aborted import batches_read
@@ -23,7 +23,7 @@ from logctl.client.read_errors import may_pass, read_refusal
 from logctl.client.routing import Cluster, leaderless, refusal
 from logctl.errors import DeadlineExceeded, LogctlError, OperationFailed
 from logctl.wire.errors import WireError
-from logctl.wire.records import Record, check_batch, iter_records
+from logctl.wire.records import BatchHeader, Record, check_batch, unchecked_records
 
 _FIRST_BYTES: Final = 64 << 10
 _MOST_BYTES: Final = 16 << 20
@@ -176,7 +176,7 @@ def _read(one: _Open, answer: Any) -> None:
     for batch, header, is_read in batches_read(answer, check_batch):
         one.transactional |= header.is_transactional
         if is_read:
-            one.records += _within(batch, one)
+            _add_records(one, batch, header)
         one.reached = max(one.reached, header.last_offset + 1)
         if one.done:
             return
@@ -186,12 +186,12 @@ def _read(one: _Open, answer: Any) -> None:
         one.bytes = min(_MOST_BYTES, one.bytes * _GROWTH)
 
 
-def _within(batch: memoryview, one: _Open) -> Iterable[Record]:
-    for record in iter_records(batch):
+def _add_records(one: _Open, batch: memoryview, header: BatchHeader) -> None:
+    for record in unchecked_records(batch, header):
+        if one.reached <= record.offset < one.span.end:
+            one.records.append(record)
         if record.offset >= one.span.end or len(one.records) >= one.span.limit:
             return
-        if record.offset >= one.reached:
-            yield record
 
 
 def _no_records(place: TopicPartition) -> OperationFailed:

@@ -10,6 +10,9 @@ the remote parts of the topics read.
 
 from __future__ import annotations
 
+from collections import Counter
+from itertools import chain, groupby
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 from logctl.admin.changes.snapshot import Topic
@@ -99,10 +102,12 @@ class _Held(NamedTuple):
 def sum_up(topics: list[Topic], directories: Directories) -> list[TopicSize]:
     """The brokers' reports on these topics."""
     held: dict[str, dict[int, _Held]] = {topic.name: {} for topic in topics}
-    for directory, replica in directories.replicas():
-        if replica.topic in held:
-            mine = held[replica.topic].setdefault(directory.broker, _Held({}, {}))
-            (mine.copies if replica.is_future else mine.logs)[replica.partition] = replica.size_bytes
+    for directory in directories.found:
+        for name, replicas in groupby(directory.replicas, attrgetter("topic")):
+            if name in held:
+                logs, copies = held[name].setdefault(directory.broker, _Held({}, {}))
+                for replica in replicas:
+                    (copies if replica.is_future else logs)[replica.partition] = replica.size_bytes
     # A broker that is down is not among those the cluster lists, yet its replicas are among the topic's.
     certain = set(directories.brokers) - directories.silent()
     return [_size_of(topic, held[topic.name], certain) for topic in topics]
@@ -113,10 +118,7 @@ def _size_of(topic: Topic, held: dict[int, _Held], certain: set[int]) -> TopicSi
         held[partition.leader].logs.get(partition.number) if partition.leader in held else None
         for partition in topic.partitions
     ]
-    having: dict[int, int] = {}
-    for partition in topic.partitions:
-        for broker in partition.replicas:
-            having[broker] = having.get(broker, 0) + 1
+    having = Counter(chain.from_iterable(partition.replicas for partition in topic.partitions))
     reported = [size for size in leading if size is not None]
     sizes = {broker: sum(mine.logs.values()) + sum(mine.copies.values()) for broker, mine in held.items()}
     return TopicSize(
