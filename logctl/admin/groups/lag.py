@@ -44,7 +44,7 @@ from logctl.wire import errors
 from logctl.wire.primitives import uuid_text
 
 if TYPE_CHECKING:
-    from logctl.admin.groups.markers import MarkerFilter
+    from logctl.admin.groups.markers import MarkerFilter, Position
     from logctl.admin.records.sample import Span
     from logctl.admin.transactions.open import OpenTransaction
 
@@ -390,7 +390,7 @@ def _number(entry: PartitionLag) -> int:
 
 
 class OldestUnread(NamedTuple):
-    """The first record of a span. `read_all`: the span has nothing to read."""
+    """The first record at a position. `read_all`: there is no record to read before the end."""
 
     timestamp_ms: int | None
     offset: int | None
@@ -402,21 +402,21 @@ def look_into(
 ) -> list[GroupLag]:
     """The same with the age of what is unread, where `times` asks for it. What could not be read joins the failures
     when it was asked for, and is left unknown when it was not."""
-    spans = _spans(lags, None if times else FEW) if times is not False else {}
-    if not spans:
+    ends = _unread_ends(lags, None if times else FEW) if times is not False else {}
+    if not ends:
         return lags
-    found = oldest_unread(cluster, spans, failures if times else {}, deadline)
+    found = oldest_unread(cluster, ends, failures if times else {}, deadline)
     return [group._replace(partitions=tuple(_looked_into(one, found) for one in group.partitions)) for group in lags]
 
 
 def oldest_unread(
-    cluster: Cluster, spans: Mapping[tuple[str, int, int], Span], failures: dict[str, LogctlError], deadline: Deadline
-) -> dict[tuple[str, int, int], OldestUnread]:
-    """By topic, partition and the span's offset. What could not be read is left out, and joins the failures."""
-    from logctl.admin.records.sample import glance
+    cluster: Cluster, ends: Mapping[Position, int], failures: dict[str, LogctlError], deadline: Deadline
+) -> dict[Position, OldestUnread]:
+    """The first record between each position and its end. What cannot be read is left out, and joins the failures."""
+    from logctl.admin.records.sample import Span, glance
 
-    found: dict[tuple[str, int, int], OldestUnread] = {}
-    waves = [spans]
+    found: dict[Position, OldestUnread] = {}
+    waves = [{position: Span(position[2], end) for position, end in ends.items()}]
     while waves:
         wave, left = _first_of_each(waves.pop())
         seen = glance(cluster, wave, deadline)
@@ -466,21 +466,19 @@ def _with_transactions(cluster: Cluster, lags: list[GroupLag], deadline: Deadlin
     ]
 
 
-def _spans(lags: Iterable[GroupLag], at_most: int | None) -> dict[tuple[str, int, int], Span]:
+def _unread_ends(lags: Iterable[GroupLag], at_most: int | None) -> dict[Position, int]:
     """What to look at, once for groups that stand at the same place; nothing at all when that is more than `at_most`
     partitions."""
-    from logctl.admin.records.sample import Span
-
-    spans: dict[tuple[str, int, int], Span] = {}
+    ends: dict[Position, int] = {}
     for group in lags:
         for entry in group.partitions:
             if entry.lag and entry.committed is not None and entry.end is not None:
                 begin = max(entry.committed, entry.start or 0)
                 if begin < entry.end:
-                    spans[entry.topic, entry.partition, begin] = Span(begin, entry.end)
-        if at_most is not None and len(spans) > at_most:
+                    ends[entry.topic, entry.partition, begin] = entry.end
+        if at_most is not None and len(ends) > at_most:
             return {}
-    return spans
+    return ends
 
 
 def _first_of_each(

@@ -16,7 +16,6 @@ from typing import Final, NamedTuple
 
 from logctl.admin.groups.lag import oldest_unread
 from logctl.admin.groups.markers import MarkerFilter, Position
-from logctl.admin.records.sample import Span
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import DeadlineExceeded, LogctlError
@@ -89,7 +88,7 @@ class TimeLagReader:
     def _fetch(
         self, cluster: Cluster, ends: Mapping[Position, int], failures: dict[str, LogctlError], deadline: Deadline
     ) -> None:
-        found = oldest_unread(cluster, {at: Span(at[2], end) for at, end in ends.items()}, failures, deadline)
+        found = oldest_unread(cluster, ends, failures, deadline)
         for position, end in ends.items():
             self._fetched.pop(position, None)
             oldest = found.get(position)
