@@ -216,3 +216,22 @@ def test_a_leader_that_resigns_first_applies_and_answers_what_is_committed() -> 
     room.nodes[leader].resign()
     assert len(done) == 1
     assert "large" in room.nodes[leader].image.topics
+
+
+def test_a_new_leader_applies_a_large_decision_of_its_predecessor_with_its_first_commit() -> None:
+    """Forwarded requests are authorized as soon as `has_committed`, and the decision may have removed an ACL."""
+    room = Room()
+    former = room.elect()
+    room.create_topic()
+    request = CreateTopicsRequest(topics=[CreatableTopic("large", 600, 1)])
+    room.nodes[former].decide(lambda controller: create_topics(controller, request), lambda decision: None)
+    room.nodes[former].raft.follower_fetched = lambda *fetch: None  # the followers learn no high watermark
+    room.pass_time(500)
+    room.crash(former)
+    assert not any("large" in node.image.topics for node in room.nodes.values())
+    for voter in [*room.nodes] * 200:
+        room.now_ms += 50
+        room.turn(voter)
+        if leaders := [node for node in room.nodes.values() if node.raft.has_committed]:
+            break
+    assert "large" in leaders[0].image.topics

@@ -543,8 +543,9 @@ class MetadataLog:
                 yield batch
 
     def _commit_soon(self, high_watermark: int) -> None:
-        waiting = (len(entry.records) for entry in self._waiting if entry.end_offset <= high_watermark)
-        if self.is_leader and not self.raft.is_alone and sum(waiting) > _MANY_RECORDS:
+        """Records of earlier epochs never wait: they may be acknowledged, and requests are authorized by `image`."""
+        many = sum(len(one.records) for one in self._waiting if one.end_offset <= high_watermark) > _MANY_RECORDS
+        if many and self.is_leader and not self.raft.is_alone and self.log.epoch_at(self.applied_offset) == self.epoch:
             self._postponed_commit = high_watermark
         else:
             self._commit(high_watermark)
