@@ -18,7 +18,7 @@ Two framings are Kafka's own habits:
 from __future__ import annotations
 
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 import cramjam
@@ -59,6 +59,10 @@ class DecompressionFailed(WireError):
 
     def __init__(self, message: str) -> None:
         super().__init__(CORRUPT_MESSAGE, message)
+
+
+class _UnusualFrame(Exception):
+    """An lz4 frame is malformed or has another header than the usual one, and must go through the stream."""
 
 
 def codec_id(name: str) -> int:
@@ -124,30 +128,54 @@ def _compress_lz4(data: Buffer, level: int | None) -> bytes:
     return b"".join(parts)
 
 
+def lz4_blocks_into(data: memoryview, target: memoryview) -> int | None:
+    """Unpack a well-formed frame with the usual header straight into `target`, and return the length.
+
+    None for any other data, and when the content may not fit: `decompress` is needed then. Bytes of `target` behind
+    the length may be overwritten."""
+    size = 0
+    try:
+        for block, is_stored in _lz4_blocks(data):
+            room = target[size : size + _LZ4_BLOCK_BYTES]
+            if len(room) < _LZ4_BLOCK_BYTES:
+                return None
+            if is_stored:
+                room[: len(block)] = block
+            size += len(block) if is_stored else cramjam.lz4.decompress_block_into(block, room, len(room))
+    except (_UnusualFrame, cramjam.DecompressionError):
+        return None
+    return size
+
+
 def _decompress_lz4_blocks(data: memoryview, limit_bytes: int) -> memoryview | None:
     """The content of a well-formed frame with the usual header; None for any other data, and beyond the limit."""
+    target, scratch = bytearray(), memoryview(bytearray(_LZ4_BLOCK_BYTES))
+    try:
+        for block, is_stored in _lz4_blocks(data):
+            target += block if is_stored else scratch[: cramjam.lz4.decompress_block_into(block, scratch, len(scratch))]
+            if len(target) > limit_bytes:
+                return None
+    except (_UnusualFrame, cramjam.DecompressionError):
+        return None
+    return memoryview(target)
+
+
+def _lz4_blocks(data: memoryview) -> Iterator[tuple[memoryview, int]]:
+    """Each block of a frame, and whether it is stored without compression. Raises _UnusualFrame."""
     position, end = len(_LZ4_HEADER), len(data) - len(_LZ4_END)
     if end < position or bytes(data[:position]) != _LZ4_HEADER or bytes(data[end:]) != _LZ4_END:
-        return None
-    target, scratch = bytearray(), memoryview(bytearray(_LZ4_BLOCK_BYTES))
+        raise _UnusualFrame
     while position + 4 < end:
         word, first_bytes = _LZ4_BLOCK_START.unpack_from(data, position)
-        start, length = position + 4, word & ~_LZ4_STORED
+        start, length, is_stored = position + 4, word & ~_LZ4_STORED, word & _LZ4_STORED
         position = start + length
         if not 0 < length <= _LZ4_BLOCK_BYTES or position > end:
-            return None
-        if word & _LZ4_STORED:
-            target += data[start:position]
-        elif first_bytes <= _LZ4_BLOCK_BYTES:
-            return None  # cramjam would also accept these bytes as a size in front of a block, which no client does
-        else:
-            try:
-                target += scratch[: cramjam.lz4.decompress_block_into(data[start:position], scratch, len(scratch))]
-            except cramjam.DecompressionError:
-                return None
-        if len(target) > limit_bytes:
-            return None
-    return memoryview(target) if position == end else None
+            raise _UnusualFrame
+        if not is_stored and first_bytes <= _LZ4_BLOCK_BYTES:
+            raise _UnusualFrame  # cramjam would also accept these bytes as a size in front of a block
+        yield data[start:position], is_stored
+    if position != end:
+        raise _UnusualFrame
 
 
 def _compress_snappy(data: memoryview) -> bytes:

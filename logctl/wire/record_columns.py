@@ -71,8 +71,13 @@ def read(payloads: Sequence[bytes | memoryview], counts: Sequence[int], *, is_te
 
     Raises InvalidRecord."""
     joined = cast("bytes", (bytearray() if is_text else b"").join([*payloads, PADDING]))
+    return read_joined(joined, [len(one) for one in payloads], counts, is_text=is_text)
+
+
+def read_joined(joined: bytes, sizes: Sequence[int], counts: Sequence[int], *, is_text: bool = False) -> Columns:
+    """As `read`, for payloads of these sizes that lie back to back, followed by PADDING."""
     data = np.frombuffer(joined, np.uint8)
-    ends = np.cumsum([len(one) for one in payloads], dtype=np.int64)
+    ends = np.cumsum(sizes, dtype=np.int64)
     begins = np.concatenate(([0], ends[:-1]))
     last_rows = np.cumsum(counts, dtype=np.int64)
     first_rows = last_rows - counts

@@ -12,7 +12,7 @@ from support.compaction import clean, committed, markers, table
 from support.logs import NOW, append, batch, end_transaction, numbered, offsets, open_log, real_log, stored
 
 from logctl.engine.log.compaction import cleaner, offset_map
-from logctl.engine.log.compaction.batch_filter import FoundBatch
+from logctl.engine.log.compaction.batch_filter import UnpackedBatches
 from logctl.engine.log.compaction.cleaner import Cleaning
 from logctl.engine.log.compaction.dirtiness import MIN_LAG, STABLE_OFFSET, measure, plan_round
 from logctl.engine.log.compaction.plan import CleanedGroup
@@ -204,8 +204,8 @@ def test_batches_that_are_replaced_as_a_whole_are_not_unpacked_again(
     for _ in range(100):
         append(log, batch(size=60, key=b"k", compression="lz4"))
     unpacked: list[int] = []
-    unpack = FoundBatch.unpacked
-    monkeypatch.setattr(FoundBatch, "unpacked", lambda one: unpacked.append(one.header.base_offset) or unpack(one))
+    add = UnpackedBatches.add
+    monkeypatch.setattr(UnpackedBatches, "add", lambda to, one: unpacked.append(one.header.base_offset) or add(to, one))
     clean(RealDisk(), log)
     [newest] = {offset for offset in unpacked if unpacked.count(offset) > 1}
     assert newest == log.segments[-1].base - 1

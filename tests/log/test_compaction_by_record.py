@@ -9,12 +9,13 @@ from support.compaction import clean
 from support.logs import NOW, append, open_log, stored
 from support.plain_compaction import check_cleaned, last_offsets, what_stays
 
+from logctl.engine.log.compaction.batch_filter import FoundBatch, read_together
 from logctl.engine.log.compaction.offset_map import OffsetMap, hash_keys
 from logctl.engine.log.log import LogConfig
 from logctl.engine.simulation.disk import SimulatedDisk
 from logctl.wire import record_columns as columns
 from logctl.wire.compression import NAMES
-from logctl.wire.records import HEADER_BYTES, InvalidRecord, NewRecord, build_batch
+from logctl.wire.records import HEADER_BYTES, InvalidRecord, NewRecord, build_batch, read_header
 
 CONFIG = LogConfig(segment_bytes=400_000, cleanup_policy=frozenset({"compact"}))
 
@@ -67,6 +68,16 @@ def test_the_records_of_a_long_batch_are_found(text: bytes) -> None:
         record.key for record in made
     ]
     assert found.delta.tolist() == found.since.tolist() == list(range(1000))
+
+
+@pytest.mark.parametrize("codec", ["none", "lz4", "zstd"])
+def test_batches_larger_than_the_buffer_for_unpacking_are_read(codec: str) -> None:
+    values = [b"first", b"large" * 2_000_000, b"last"]
+    built = [memoryview(build_batch([NewRecord(b"k", value, (), NOW)], compression=codec)) for value in values]
+    groups = [found for _, found in read_together([FoundBatch(read_header(data), data) for data in built])]
+    assert [len(found.key) for found in groups] == [2, 1]
+    read = [bytes(found.data[begin:end]) for found in groups for begin, end in zip(found.start, found.end, strict=True)]
+    assert read == [build_batch([NewRecord(b"k", value, (), NOW)])[HEADER_BYTES:] for value in values]
 
 
 def payload(*keys: bytes, size: int = 10) -> bytes:

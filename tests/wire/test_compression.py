@@ -163,6 +163,19 @@ LZ4_HEADER = bytes.fromhex("04224d18604082")
 """As the Java and C clients write it."""
 
 
+def lz4_in_place(data: bytes, room_bytes: int) -> bytes | None:
+    target = memoryview(bytearray(room_bytes))
+    size = compression.lz4_blocks_into(memoryview(data), target)
+    return None if size is None else bytes(target[:size])
+
+
+def test_lz4_is_unpacked_in_place_only_where_it_fits() -> None:
+    content = b"text " * 20_000 + random.Random(1).randbytes(150_000)
+    packed = compress("lz4", content)
+    assert lz4_in_place(packed, 400_000) == content
+    assert lz4_in_place(packed, len(content) - 1) is None
+
+
 def lz4_content(data: bytes, read: Callable[[bytes], object]) -> bytes | None:
     try:
         return bytes(read(data))
@@ -182,6 +195,7 @@ def test_lz4_frames_are_read_and_refused_as_the_library_does_it(size: int) -> No
         damaged = packed[:at] + chance.randbytes(chance.randrange(2)) + packed[at + chance.randrange(3) :]
         ours = lz4_content(damaged, lambda data: decompress(compression.LZ4, data))
         assert ours == lz4_content(damaged, cramjam.lz4.decompress)
+        assert lz4_in_place(damaged, size + 200_000) in (ours, None)
 
 
 @pytest.mark.parametrize("size", [1000, 65_536, 65_537])

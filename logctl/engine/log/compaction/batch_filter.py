@@ -10,20 +10,21 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 import numpy as np
 
 from logctl.wire import compression, record_columns, records
 from logctl.wire.checksum import crc32c
-from logctl.wire.record_columns import Columns, Flags, Numbers
+from logctl.wire.record_columns import PADDING, Columns, Flags, Numbers
 from logctl.wire.records import HEADER_BYTES, BatchHeader
 
 Buffer = bytes | bytearray | memoryview
 
 _CRC: Final = struct.Struct(">I")
 _UNPACKED_TOGETHER_BYTES: Final = 8 << 20
-"""Twice what the cleaner reads at once, since each call of `record_columns.read` has a fixed cost."""
+"""Twice what the cleaner reads at once, since each call of `record_columns.read_joined` has a fixed cost."""
+_USUAL_BATCH_BYTES_MAX: Final = 1 << 20
 _EARLIEST: Final = -(1 << 63)
 _NO_ATTRIBUTES: Final = b"\x00"
 
@@ -34,23 +35,52 @@ class FoundBatch(NamedTuple):
     header: BatchHeader
     data: memoryview
 
-    def unpacked(self) -> memoryview:
-        """Its records, without compression. Raises WireError."""
-        return compression.decompress(self.header.compression, self.data[HEADER_BYTES:])
+
+class UnpackedBatches:
+    """The records of batches without compression, back to back in one buffer: lz4 is unpacked there without a copy."""
+
+    def __init__(self) -> None:
+        self.batches: list[FoundBatch] = []
+        self.size = 0
+        self._sizes: list[int] = []
+        self._buffer = np.empty(_UNPACKED_TOGETHER_BYTES + _USUAL_BATCH_BYTES_MAX, np.uint8).data
+
+    def add(self, batch: FoundBatch) -> None:
+        """Raises WireError."""
+        codec, payload = batch.header.attributes & records.COMPRESSION_MASK, batch.data[HEADER_BYTES:]
+        size = compression.lz4_blocks_into(payload, self._buffer[self.size :]) if codec == compression.LZ4 else None
+        if size is None:
+            unpacked = compression.decompress(codec, payload) if codec else payload
+            size = len(unpacked)
+            self._put(unpacked)
+        self.batches.append(batch)
+        self._sizes.append(size)
+        self.size += size
+
+    def columns(self) -> Columns:
+        """Raises WireError."""
+        self._put(PADDING)
+        joined = cast("bytes", self._buffer[: self.size + len(PADDING)])
+        return record_columns.read_joined(joined, self._sizes, [header.count for header, _ in self.batches])
+
+    def _put(self, data: Buffer) -> None:
+        """Copy `data` behind the records, into a larger buffer if need be."""
+        end = self.size + len(data)
+        if end > len(self._buffer):
+            filled, self._buffer = self._buffer[: self.size], np.empty(end + len(PADDING), np.uint8).data
+            self._buffer[: self.size] = filled
+        self._buffer[self.size : end] = data
 
 
 def read_together(found: Sequence[FoundBatch]) -> Iterator[tuple[Sequence[FoundBatch], Columns]]:
     """The records of batches, as many batches at a time as memory allows when they are unpacked. Raises WireError."""
-    payloads: list[memoryview] = []
-    size = begun = 0
-    for number, one in enumerate(found, 1):
-        is_plain = not one.header.attributes & records.COMPRESSION_MASK
-        payloads.append(one.data[HEADER_BYTES:] if is_plain else one.unpacked())
-        size += len(payloads[-1])
-        if size >= _UNPACKED_TOGETHER_BYTES or number == len(found):
-            batches = found[begun:number]
-            yield batches, record_columns.read(payloads, [header.count for header, _ in batches])
-            payloads, size, begun = [], 0, number
+    done = 0
+    while done < len(found):
+        unpacked = UnpackedBatches()
+        while done < len(found) and unpacked.size < _UNPACKED_TOGETHER_BYTES:
+            unpacked.add(found[done])
+            done += 1
+        yield unpacked.batches, unpacked.columns()
 
 
 def filtered(found: Sequence[FoundBatch], columns: Columns, kept: Flags, horizon_ms: int) -> list[Buffer | None]:
