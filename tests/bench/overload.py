@@ -83,7 +83,7 @@ class Cluster:
 
     def start(self, node_ids: Iterable[int]) -> None:
         with ThreadPoolExecutor(10) as pool:
-            list(pool.map(lambda node_id: self.nodes[node_id].start(), node_ids))
+            list(pool.map(lambda node_id: self.nodes[node_id].start(PATIENCE_S), node_ids))
 
     def kill(self, node_id: int) -> None:
         self.nodes[node_id].kill()
@@ -202,8 +202,9 @@ def replace(cluster: Cluster, node_id: int) -> float:
         wait(lambda: len(line.ask(MetadataRequest(topics=[]), 12).brokers) == 2, "the broker to be fenced", 0.02)
         passed_s = time.monotonic() - began_s
     cluster.wait_in_sync()
-    cluster.start([node_id])
-    cluster.wait_in_sync()
+    with timed(f"node {node_id} was replaced after {passed_s:.2f} s; started again and in sync"):
+        cluster.start([node_id])
+        cluster.wait_in_sync()
 
     def leads_again() -> bool:
         cluster.ask(ElectLeadersRequest(election_type=0, topic_partitions=None, timeout_ms=60_000), 2)

@@ -58,19 +58,19 @@ class Node:
     def running(self) -> bool:
         return self._process is not None
 
-    def start(self) -> None:
+    def start(self, timeout_s: float = START_TIMEOUT_S) -> None:
         """Start it and wait until it is ready. Raises what it failed with."""
         self.folder.mkdir(parents=True, exist_ok=True)
         entries = local_entries(self.log_dir, self.port, self._node_id)
         entries += [ConfigFileEntry(name, value, f"-c {name}") for name, value in self.settings.items()]
         self._process = start_detached(entries, self.diary_path, parent_pipe=_PARENT_PIPE)
         try:
-            for _ in self._process.events(START_TIMEOUT_S):
+            for _ in self._process.events(timeout_s):
                 pass
         except BaseException:
             self._end()
             raise
-        assert answers(self.address, START_TIMEOUT_S), self.diary
+        assert answers(self.address, timeout_s), self.diary
 
     def stop(self) -> None:
         """Stop it in order and wait for its end."""
