@@ -20,8 +20,8 @@ from logctl.engine.log.disk import DiskFault
 if TYPE_CHECKING:
     from logctl.engine.broker.partitions.pending_writes import Appends
 
-_PORTION: Final = 64
-"""Logs that one tick prepares: each may have to make two or three files."""
+_PORTION: Final = 16
+"""Logs that one tick prepares: each may have to make two or three files, and every request waits for that."""
 _LOOKED_AT_AT_ONCE: Final = 2000
 
 
