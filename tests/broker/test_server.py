@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from support.broker_room import batch, values
 from support.live_server import Client, LiveServer
+from support.logs import append, real_log
 from support.waiting import wait_until
 
 from logctl.engine.log.disk import DiskFault
@@ -221,6 +222,30 @@ def test_ticks_that_come_during_a_flush_share_the_next(live: LiveServer, monkeyp
     gate.open.set()
     assert sorted(told(client.receive()[1]).base_offset for client in clients) == list(range(10))
     assert live.server.metrics.flushes == 2
+
+
+def test_in_a_cluster_the_metadata_log_does_not_wait_for_the_flush_of_a_partition(
+    live: LiveServer, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    metadata_log = live.room.metadata.log = real_log(tmp_path / "metadata")
+    live.server._is_clustered = True
+    gate = Gate(monkeypatch)
+    monkeypatch.setattr(flusher, "_flush", lambda one: (gate.genuine if "/metadata/" in min(one.files) else gate)(one))
+    client = live.connect()
+    client.send(produce(b"first"), 9)
+    wait_until(lambda: live.server.metrics.flushes == 1, "the flush to begin", 10)
+
+    def write_metadata() -> None:
+        append(metadata_log, memoryview(bytearray(batch(b"record"))))
+        live.room.appends.dirty.add(metadata_log)
+        live.server.tick_soon()
+
+    for end_offset in (1, 2):
+        live.run(write_metadata)
+        wait_until(lambda end=end_offset: metadata_log.flushed_end == end, "the metadata log to be flushed", 5)
+    assert not has_answer(client)
+    gate.open.set()
+    assert told(client.receive()[1]).error_code == errors.NONE
 
 
 def test_a_failed_flush_is_told_to_all_that_waited_for_it_and_fences_the_directory(

@@ -11,6 +11,7 @@ connection and ends when the loop has handled all of them:
 3. connections send their responses, in one call each. Those to acks=all are held until the flush, and with more
    replicas delayed until the in-sync ones have the batches;
 4. if no flush is running, one is started for all logs that want it. When it ends, the answers held for it leave.
+   In a cluster the metadata log has its own flusher, so that a failover does not wait for the logs of partitions.
 
 So latency is one iteration of the loop when the node is idle, and under load every system call is shared by all
 requests that arrived meanwhile.
@@ -33,6 +34,7 @@ from logctl.engine.network.connection import Connection
 from logctl.engine.network.event_loop import asyncio
 from logctl.engine.network.keepalive import KEEPALIVE
 from logctl.engine.network.limits import ConnectionQuotas, Limits
+from logctl.engine.network.listening import listening_sockets
 from logctl.engine.network.poller import TickLoop
 from logctl.engine.network.throttling import RefusedConnections, count_time
 from logctl.engine.process.log_rate_limit import LogRateLimit
@@ -49,7 +51,6 @@ if TYPE_CHECKING:
     from logctl.engine.log.disk import DiskFault
     from logctl.engine.log.log import Log
 
-_BACKLOG: Final = 1024
 _ACCEPTED_PER_TURN: Final = 64
 _WRITTEN_AT_ONCE_BYTES: Final = 512 << 10
 _SWEEP_S: Final = 1.0
@@ -110,6 +111,7 @@ class Server:
         """Where no other node can connect, quick requests and their flushes give `Broker.exchange` no work."""
         self._resumable: list[Connection] = []
         self._flusher: Flusher
+        self._metadata_flusher: Flusher
         self._ticket = 1
         self._finished = 0
         """The newest ticket whose flush is over."""
@@ -153,6 +155,7 @@ class Server:
                 "stop the program that uses the port, or choose another port",
             ) from None
         self._flusher = Flusher(loop.call_soon_threadsafe, self._flush_done, self.metrics.flush_times)
+        self._metadata_flusher = Flusher(loop.call_soon_threadsafe, self._note_flushed)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
         if isinstance(loop, TickLoop):
@@ -178,9 +181,10 @@ class Server:
             connection.close()
         self._refused.close()
         self._flusher.close()
+        self._metadata_flusher.close()
 
     def _quiet(self) -> bool:
-        busy = self.ticking or self._flusher.busy or self.broker.appends.dirty
+        busy = self.ticking or self._flusher.busy or self._metadata_flusher.busy or self.broker.appends.dirty
         return not busy and all(connection.idle for connection in self.connections.values())
 
     def forget_paths(self) -> None:
@@ -191,25 +195,13 @@ class Server:
     # Listening.
 
     def _listen(self, listener: ListenerAddress) -> int:
-        port = listener.port
-        infos = socket.getaddrinfo(
-            listener.host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE | socket.AI_ADDRCONFIG
-        )
-        for family, kind, protocol, _, address in dict.fromkeys(infos):
-            sock = socket.socket(family, kind, protocol)
+        for sock in listening_sockets(listener.host, listener.port):
             self._listening.append(sock)
-            sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            if family == socket.AF_INET6:
-                sock.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
-            sock.bind((address[0], port, *address[2:]))
-            sock.listen(_BACKLOG)
-            sock.setblocking(False)
-            port = sock.getsockname()[1]
             if self._is_clustered and listener.name not in self._controller_listeners:
                 self._held.append((sock, listener.name))
             else:
                 self.loop.add_reader(sock, self._accept, sock, listener.name)
-        return port
+        return int(self._listening[-1].getsockname()[1])
 
     def admit_clients(self) -> None:
         """Serve the listeners for clients, too."""
@@ -350,6 +342,10 @@ class Server:
             self._send_decided()
         if self.spent:
             self._return_buffers()
+        dirty, metadata_log = self.broker.appends.dirty, self.broker.metadata.log
+        if self._is_clustered and metadata_log in dirty and not self._metadata_flusher.busy:
+            dirty.remove(metadata_log)
+            self._metadata_flusher.start({metadata_log})
         if not self._flusher.busy:
             self._start_flush()
         if self._deadlines_differ or self.broker.appends.timed:
@@ -440,20 +436,28 @@ class Server:
 
     def _start_flush(self) -> None:
         """Start the next round: every log that wants it, for every answer that has gathered."""
-        appends = self.broker.appends
-        if not appends.dirty and not self._gathered:
+        dirty = self.broker.appends.dirty
+        logs = dirty - {self.broker.metadata.log} if self._is_clustered else dirty
+        if not logs and not self._gathered:
             return
         self._flushing, self._gathered = self._gathered, []
         self._ticket += 1
-        if appends.dirty:
+        if logs:
             self.metrics.flushes += 1
-            self._flusher.start(appends.dirty)
-            appends.dirty.clear()
+            self._flusher.start(logs)
+            dirty -= logs
         else:
             finished, self._flushing = self._flushing, []
             self._finish(finished, self._ticket - 1)
 
     def _flush_done(self, outcome: list[Flushed]) -> None:
+        self._note_flushed(outcome)
+        finished, ticket = self._flushing, self._ticket - 1
+        self._flushing = []
+        self._start_flush()
+        self._finish(finished, ticket)
+
+    def _note_flushed(self, outcome: list[Flushed]) -> None:
         self.tick_soon()
         self._deadlines_differ = True
         for log, flush, fault in outcome:
@@ -464,10 +468,6 @@ class Server:
                 self.broker.appends.flushed(log)
             else:
                 self._lose_directory(log, fault)
-        finished, ticket = self._flushing, self._ticket - 1
-        self._flushing = []
-        self._start_flush()
-        self._finish(finished, ticket)
 
     def _lose_directory(self, log: Log, fault: DiskFault) -> None:
         """From now on every response is checked before it is sent, and corrected if it reports a fenced replica."""

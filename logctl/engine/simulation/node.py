@@ -172,6 +172,7 @@ class SimulatedServer(Server):
         self.loop = cast(asyncio.AbstractEventLoop, loop)
         self._clock_ahead_ms = self.clock() - int(loop.time() * 1000)
         self._flusher = SimulatedFlusher(loop, random, self._flush_done)
+        self._metadata_flusher = SimulatedFlusher(loop, random, self._note_flushed)
         self._sweeper = loop.call_later(_SWEEP_S, self._sweep_again)
         self.tick_soon()
 
@@ -293,9 +294,9 @@ class SimulatedNode:
 
     def slow_down(self, slowest_s: float) -> None:
         """Set the longest delay of a flush."""
-        flusher = self.server._flusher
-        assert isinstance(flusher, SimulatedFlusher)
-        flusher.slowest_s = slowest_s
+        for flusher in (self.server._flusher, self.server._metadata_flusher):
+            assert isinstance(flusher, SimulatedFlusher)
+            flusher.slowest_s = slowest_s
 
     def break_connections(self, random: Random) -> None:
         """Break some connections to this node."""
