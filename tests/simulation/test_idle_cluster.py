@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from support.scripted_cluster import TOPIC, Script, ScriptedCluster, start_with_topic
+from support.scripted_cluster import TOPIC, Script, ScriptedCluster, find_first_coordinator, start_with_topic
 
 from logctl.engine.broker.broker import Broker
 from logctl.engine.broker.replication.fetcher import FetchLimits
@@ -26,7 +26,6 @@ from logctl.wire.messages.create_topics import (
     CreateTopicsRequest,
 )
 from logctl.wire.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
-from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 from logctl.wire.messages.incremental_alter_configs import (
     AlterableConfig,
     AlterConfigsResource,
@@ -44,7 +43,9 @@ MOST = {"Fetch": 6 * 2 + 2 * 2 + 1, "BrokerHeartbeat": 3 * 5 + 1}
 def topics_are_created_and_deleted(cluster: ScriptedCluster) -> Script:
     """While records are written to a leader that is busy, and handles in one tick what has arrived meanwhile."""
     busy = cluster.machines[1]
-    assert cluster.controller_id() != 1, "it must learn of a deletion later than the others"
+    if cluster.controller_id() == 1:  # the busy node must learn of a deletion later than the others
+        busy.node.parts.metadata.resign()
+        yield lambda: any(cluster.machines[other].node.parts.metadata.is_leader for other in (2, 3))
     for number in range(10):
         name = f"passing-{number}"
         cluster.attempted[name] = 1
@@ -70,9 +71,7 @@ def topics_are_created_and_deleted(cluster: ScriptedCluster) -> Script:
 
 
 def a_group_is_used(cluster: ScriptedCluster) -> Script:
-    found = cluster.ask(2, FindCoordinatorRequest(key_type=0, coordinator_keys=["billing"]), 6)
-    yield lambda: found
-    assert not found[0].coordinators[0].error_code
+    yield from find_first_coordinator(cluster, 2)
 
 
 def replicas_move(cluster: ScriptedCluster) -> Script:

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from support.scripted_cluster import Script, ScriptedCluster
+from support.scripted_cluster import COORDINATOR_OF_A_GROUP, Script, ScriptedCluster, find_first_coordinator
 
 from logctl.wire import errors
-from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 
 OFFSETS = "__consumer_offsets"
-COORDINATOR_OF_A_GROUP = FindCoordinatorRequest(key_type=0, coordinator_keys=["billing"])
 
 
 def _replicas(cluster: ScriptedCluster) -> set[tuple[int, ...]]:
@@ -28,9 +26,7 @@ def test_the_offsets_topic_has_a_replica_on_a_fenced_broker() -> None:
         cluster.keep_down(down)
         cluster.machines[down].end("kill")
         yield lambda: cluster.invariants.newest.brokers[down].fenced
-        found = cluster.ask(up, COORDINATOR_OF_A_GROUP, 6)
-        yield lambda: found
-        assert found[0].coordinators[0].error_code == errors.NONE
+        yield from find_first_coordinator(cluster, up)
         assert _replicas(cluster) == {(1, 2, 3)}
         cluster.allow_start(down)
         yield cluster.all_unfenced
@@ -51,12 +47,7 @@ def test_the_offsets_topic_waits_for_enough_registered_brokers() -> None:
         assert "Replication factor 3 is more than the 2 broker(s) registered" in coordinator.error_message
         cluster.allow_start(3)
         yield cluster.all_unfenced
-        cluster.ask(1, COORDINATOR_OF_A_GROUP, 6)  # the controller's response may reach node 1 before the new topic
-        asked: Any = cluster.machines[1].node
-        yield lambda: "__consumer_offsets" in asked.broker.image.topics
-        found = cluster.ask(1, COORDINATOR_OF_A_GROUP, 6)
-        yield lambda: found
-        assert found[0].coordinators[0].error_code == errors.NONE
+        yield from find_first_coordinator(cluster, 1)
         assert _replicas(cluster) == {(1, 2, 3)}
 
     cluster.run_script(script())

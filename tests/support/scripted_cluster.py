@@ -22,6 +22,7 @@ from logctl.wire.messages.create_topics import (
     CreatableTopicConfig,
     CreateTopicsRequest,
 )
+from logctl.wire.messages.find_coordinator import FindCoordinatorRequest
 from logctl.wire.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from logctl.wire.records import NewRecord, build_batch
 from logctl.wire.schema import Message
@@ -30,6 +31,7 @@ Step = float | Callable[[], Any]
 Script = Generator[Step, None, None]
 
 TOPIC = "orders"
+COORDINATOR_OF_A_GROUP = FindCoordinatorRequest(key_type=0, coordinator_keys=["billing"])
 TIMEOUT_S = 20.0
 QUIET_SETTINGS = {
     "log.dirs": "/data/a",
@@ -194,3 +196,14 @@ def start_with_topic(cluster: ScriptedCluster, replicas: list[int], **configs: s
     assert not answers[0].topics[0].error_code, answers[0].topics[0].error_message
     yield lambda: TOPIC in cluster.ledger.topics
     yield lambda: cluster.leads(replicas[0]) and all(cluster.replica(one) is not None for one in replicas)
+
+
+def find_first_coordinator(cluster: ScriptedCluster, node_id: int) -> Script:
+    """The first request creates the offsets topic. Its answer may be COORDINATOR_NOT_AVAILABLE, as in Apache Kafka: the
+    controller's response can reach the node before the new topic."""
+    cluster.ask(node_id, COORDINATOR_OF_A_GROUP, 6)
+    asked: Any = cluster.machines[node_id].node
+    yield lambda: "__consumer_offsets" in asked.broker.image.topics
+    found = cluster.ask(node_id, COORDINATOR_OF_A_GROUP, 6)
+    yield lambda: found
+    assert not found[0].coordinators[0].error_code
