@@ -134,7 +134,8 @@ def load(disk: Disk, path: str, time_path: str) -> GrowingIndex | None:
     """The indexes as the files hold them; None when one is missing or cannot be an index.
 
     A time index without entries beside an offset index with some is taken for a lost one: of batches that carry no
-    timestamps it would be right, but these are rare and the cost is reading the headers of one segment.
+    timestamps it would be right, but these are rare and the cost is reading one segment, after which
+    `GrowingIndex.adopt_untimed_files` accepts the files.
     """
     if not (disk.exists(path) and disk.exists(time_path)):
         return None

@@ -31,7 +31,7 @@ class UnattachedState:
 @dataclass(slots=True)
 class ProspectiveState:
     """`leader_id` is the leader that it no longer reaches: it follows it again if the majority still does.
-    `defers`: it has granted a pre-vote to a lower id. Both would win their pre-votes, and then split the vote."""
+    `defers`: this voter has granted a pre-vote to a lower id, and begins no election, which would split the vote."""
 
     deadline_ms: int
     voted_id: int = NO_NODE

@@ -7,7 +7,7 @@ not committed yet: the controller decides against it. There is one image more fo
 which is cheap because images share what did not change.
 
     decide(fn)  fn(controller) -> Decision; its records are replayed on the working image, written as one batch
-    flush       the log is marked dirty; the server flushes it with the others and calls `on_flushed`
+    flush       the log is marked dirty; the server flushes it in a worker thread and calls `on_flushed`
     commit      `quorum.raft` moves the high watermark; every decision below it is applied in order:
                 `image` advances, listeners are called, `done` is called with the decision
 
@@ -75,7 +75,7 @@ from logctl.wire.errors import WireError
 
 _RECORDS_PER_BATCH: Final = 20_000
 _MANY_RECORDS: Final = 500
-"""The leader applies more in the next tick, after sending the high watermark: all nodes then apply at the same time."""
+"""A larger commit is applied in the tick after its high watermark is sent, so that all nodes apply it in parallel."""
 _WORTH_A_SNAPSHOT_BYTES: Final = 256 << 10
 """Replaying less than this at the next start is quicker than writing a snapshot at the stop."""
 
