@@ -42,7 +42,7 @@ def fetch(offset: int = 0, *, wait_ms: int = 0, max_bytes: int = 16 * MIB, topic
     )
 
 
-def told(response: Any) -> Any:
+def produce_result(response: Any) -> Any:
     return response.responses[0].partition_responses[0]
 
 
@@ -56,8 +56,8 @@ def fetched(response: Any) -> list[bytes | None]:
 def test_what_is_produced_is_fetched(live: LiveServer) -> None:
     client = live.connect()
     assert client.ask(ApiVersionsRequest("test", "1"), 3).error_code == errors.NONE
-    assert told(client.ask(produce(b"a", b"b"), 9)).base_offset == 0
-    assert told(client.ask(produce(b"c"), 9)).base_offset == 2
+    assert produce_result(client.ask(produce(b"a", b"b"), 9)).base_offset == 0
+    assert produce_result(client.ask(produce(b"c"), 9)).base_offset == 2
     assert fetched(client.ask(fetch(), 12)) == [b"a", b"b", b"c"]
     assert live.server.metrics.requests_quick == 1
 
@@ -80,7 +80,7 @@ def test_a_request_may_arrive_byte_by_byte(live: LiveServer) -> None:
     client = live.connect()
     for byte in client.frame(produce(b"slowly"), 9):
         client.sock.sendall(bytes([byte]))
-    assert told(client.receive()[1]).error_code == errors.NONE
+    assert produce_result(client.receive()[1]).error_code == errors.NONE
 
 
 @pytest.mark.parametrize("size", [10, 60_000, 70_000, 200_000, MIB, 5 * MIB])
@@ -91,7 +91,7 @@ def test_requests_of_any_size_arrive_in_pieces_of_any_size(live: LiveServer, siz
     frames = b"".join(client.frame(produce(value, topic="large"), 9) for _ in range(3))
     for start in range(0, len(frames), 65_537):
         client.sock.sendall(frames[start : start + 65_537])
-    assert [told(client.receive()[1]).base_offset for _ in range(3)] == [0, 1, 2]
+    assert [produce_result(client.receive()[1]).base_offset for _ in range(3)] == [0, 1, 2]
     assert fetched(client.ask(fetch(topic="large", max_bytes=4 * len(frames)), 12)) == [value] * 3
     wait_until(lambda: live.server.buffers.lent_bytes == 0, "buffers to come back", 10)
 
@@ -109,7 +109,7 @@ def test_many_unfinished_frames_share_a_small_budget_and_all_get_done(tmp_path: 
         ]
         for thread in threads:
             thread.start()
-        offsets = sorted(told(client.receive()[1]).base_offset for client in clients)
+        offsets = sorted(produce_result(client.receive()[1]).base_offset for client in clients)
         for thread in threads:
             thread.join()
         assert offsets == list(range(8))
@@ -139,7 +139,7 @@ def test_a_waiting_fetch_holds_back_what_comes_behind_it_and_wakes_at_once(live:
     wait_until(lambda: len(live.room.waiting) == 1, "the fetch to be parked", 10)
     reader.send(ApiVersionsRequest("test", "1"), 3)
     wait_until(lambda: any(one.filled for one in live.server.connections.values()), "the second request", 10)
-    assert told(writer.ask(produce(b"news"), 9)).error_code == errors.NONE
+    assert produce_result(writer.ask(produce(b"news"), 9)).error_code == errors.NONE
     number, response = reader.receive()
     assert (number, fetched(response)) == (1, [b"news"])
     assert reader.receive()[0] == 2
@@ -195,10 +195,10 @@ def test_acks_all_is_answered_after_the_flush_and_acks_1_before_it(
     gate = Gate(monkeypatch)
     patient, hasty = live.connect(), live.connect()
     patient.send(produce(b"a"), 9)
-    assert told(hasty.ask(produce(b"b", acks=1, partition=1), 9)).error_code == errors.NONE
+    assert produce_result(hasty.ask(produce(b"b", acks=1, partition=1), 9)).error_code == errors.NONE
     assert not has_answer(patient)
     gate.open.set()
-    assert told(patient.receive()[1]).error_code == errors.NONE
+    assert produce_result(patient.receive()[1]).error_code == errors.NONE
 
 
 def has_answer(client: Client) -> bool:
@@ -220,7 +220,7 @@ def test_ticks_that_come_during_a_flush_share_the_next(live: LiveServer, monkeyp
         client.send(produce(b"v"), 9)
     wait_until(lambda: live.room.replica("orders").log.written_end == 10, "all to be written", 10)
     gate.open.set()
-    assert sorted(told(client.receive()[1]).base_offset for client in clients) == list(range(10))
+    assert sorted(produce_result(client.receive()[1]).base_offset for client in clients) == list(range(10))
     assert live.server.metrics.flushes == 2
 
 
@@ -245,7 +245,7 @@ def test_in_a_cluster_the_metadata_log_does_not_wait_for_the_flush_of_a_partitio
         wait_until(lambda end=end_offset: metadata_log.flushed_end == end, "the metadata log to be flushed", 5)
     assert not has_answer(client)
     gate.open.set()
-    assert told(client.receive()[1]).error_code == errors.NONE
+    assert produce_result(client.receive()[1]).error_code == errors.NONE
 
 
 def test_a_failed_flush_is_told_to_all_that_waited_for_it_and_fences_the_directory(
@@ -263,11 +263,11 @@ def test_a_failed_flush_is_told_to_all_that_waited_for_it_and_fences_the_directo
     gate.open.set()
 
     for client in (first, second):
-        answer = told(client.receive()[1])
+        answer = produce_result(client.receive()[1])
         assert (answer.error_code, answer.base_offset) == (errors.KAFKA_STORAGE_ERROR, -1)
     assert first.receive()[1].error_code == errors.NONE, "what has nothing to do with the disk is answered as ever"
     assert reader.receive()[1].responses[0].partitions[0].error_code == errors.KAFKA_STORAGE_ERROR
-    assert told(first.ask(produce(b"c"), 9)).error_code == errors.KAFKA_STORAGE_ERROR
+    assert produce_result(first.ask(produce(b"c"), 9)).error_code == errors.KAFKA_STORAGE_ERROR
     assert live.said("Input/output error")
 
 
@@ -284,7 +284,7 @@ def test_an_answer_is_corrected_when_the_broker_itself_closes_the_directory(
     replicas = live.room.broker.replicas
     live.run(lambda: replicas.fail(replicas.directories[0], DiskFault("Writing to", "another-0", 28)))
     gate.open.set()
-    assert told(second.receive()[1]).error_code == errors.KAFKA_STORAGE_ERROR
+    assert produce_result(second.receive()[1]).error_code == errors.KAFKA_STORAGE_ERROR
 
 
 def test_a_full_disk_is_told_and_the_next_try_succeeds(live: LiveServer, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -302,9 +302,9 @@ def test_a_full_disk_is_told_and_the_next_try_succeeds(live: LiveServer, monkeyp
     monkeypatch.setattr(type(log), "write", write)
     frames = client.frame(produce(b"lost"), 9) + client.frame(produce(b"elsewhere", partition=1), 9)
     client.sock.sendall(frames)
-    assert told(client.receive()[1]).error_code == errors.KAFKA_STORAGE_ERROR
-    assert told(client.receive()[1]).error_code == errors.NONE
-    assert told(client.ask(produce(b"kept"), 9)).base_offset == 1
+    assert produce_result(client.receive()[1]).error_code == errors.KAFKA_STORAGE_ERROR
+    assert produce_result(client.receive()[1]).error_code == errors.NONE
+    assert produce_result(client.ask(produce(b"kept"), 9)).base_offset == 1
     assert fetched(client.ask(fetch(), 12)) == [b"0", b"kept"]
     assert live.said("Free up space")
 
@@ -344,7 +344,7 @@ def test_an_orderly_stop_answers_what_was_asked(live: LiveServer, monkeypatch: p
     wait_until(lambda: live.server.metrics.flushes == 1 and len(live.room.waiting) == 1, "both to wait", 10)
     threading.Timer(0.05, gate.open.set).start()
     live.stop(patience_ms=10_000)
-    assert told(writer.receive()[1]).error_code == errors.NONE
+    assert produce_result(writer.receive()[1]).error_code == errors.NONE
     assert reader.receive()[1].error_code == errors.NONE
     assert writer.is_closed()
     with pytest.raises(ConnectionRefusedError):
@@ -368,7 +368,7 @@ def test_a_write_that_breaks_in_an_unexpected_way_is_not_acknowledged(
     log = live.room.replica("orders").log
     with monkeypatch.context() as patch:
         patch.setattr(type(log), "write", lambda this: 1 // 0)
-        assert told(client.ask(produce(b"a"), 9)).error_code == errors.KAFKA_STORAGE_ERROR
+        assert produce_result(client.ask(produce(b"a"), 9)).error_code == errors.KAFKA_STORAGE_ERROR
     assert live.said("ZeroDivisionError")
 
 
@@ -377,6 +377,6 @@ def test_a_waiting_request_that_breaks_is_hung_up_on(live: LiveServer, monkeypat
     reader.send(fetch(wait_ms=60_000), 12)
     wait_until(lambda: len(live.room.waiting) == 1, "the fetch to be parked", 10)
     monkeypatch.setattr("logctl.engine.broker.handlers.fetch.Fetching.read", lambda self: 1 // 0)
-    assert told(writer.ask(produce(b"a"), 9)).error_code == errors.NONE
+    assert produce_result(writer.ask(produce(b"a"), 9)).error_code == errors.NONE
     assert reader.is_closed()
     assert live.said("ZeroDivisionError")

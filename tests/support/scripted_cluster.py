@@ -16,6 +16,7 @@ from logctl.engine.simulation.cluster import SimulatedCluster
 from logctl.engine.simulation.machine import Machine
 from logctl.engine.simulation.routes import NodeNetwork
 from logctl.engine.simulation.session import SimulatedSession
+from logctl.wire import errors
 from logctl.wire.messages.create_topics import (
     CreatableReplicaAssignment,
     CreatableTopic,
@@ -201,7 +202,9 @@ def start_with_topic(cluster: ScriptedCluster, replicas: list[int], **configs: s
 def find_first_coordinator(cluster: ScriptedCluster, node_id: int) -> Script:
     """The first request creates the offsets topic. Its answer may be COORDINATOR_NOT_AVAILABLE, as in Apache Kafka: the
     controller's response can reach the node before the new topic."""
-    cluster.ask(node_id, COORDINATOR_OF_A_GROUP, 6)
+    first = cluster.ask(node_id, COORDINATOR_OF_A_GROUP, 6)
+    yield lambda: first
+    assert first[0].coordinators[0].error_code in (errors.NONE, errors.COORDINATOR_NOT_AVAILABLE)
     asked: Any = cluster.machines[node_id].node
     yield lambda: "__consumer_offsets" in asked.broker.image.topics
     found = cluster.ask(node_id, COORDINATOR_OF_A_GROUP, 6)
