@@ -44,11 +44,13 @@ def plain_setting(name: str, text: str) -> str:
     last = name.rpartition(".")[2]
     if last in _SETTING_MS:
         found, unit = span_ms(text.lower()), _SETTING_MS[last]
-        hint = f"write 7d, 12h, 30m, 10s or 500ms, or a plain number of {'milliseconds' if last == 'ms' else last}"
+        plain_unit = "milliseconds" if last == "ms" else last
+        hint = f"write a duration such as 7d, 12h, 30m, 10s or 500ms, or a plain number of {plain_unit}"
         return _whole(name, text, None if found is None else found / unit, "a duration", hint)
     if is_size(name) or is_byte_rate(name):
         found = size_bytes(text.removesuffix("/s") if is_byte_rate(name) else text)
-        return _whole(name, text, found, "a size", "write 10GiB, 512MiB or 64k, or a plain number of bytes")
+        hint = "write a size such as 10GiB, 512MiB or 64k, or a plain number of bytes"
+        return _whole(name, text, found, "a size", hint)
     return text
 
 
@@ -65,7 +67,7 @@ def _whole(name: str, text: str, value: float | None, what: str, hint: str) -> s
     if value is None:
         raise UsageError(f"{name}: {text!r} is not {what}", hint)
     if value != int(value):
-        raise UsageError(f"{name}: {text!r} is {value:g}, but the setting takes only whole numbers", hint)
+        raise UsageError(f"{name}: {text!r} is {value:g} in the setting's unit, but must be a whole number", hint)
     return str(int(value))
 
 

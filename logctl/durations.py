@@ -39,7 +39,7 @@ def parse_duration_s(text: str) -> float:
     """A duration above zero, in seconds. A number without a unit means seconds. Raises UsageError."""
     duration_ms = span_ms(f"{text}s" if _is_bare_number(text) else text)
     if not duration_ms:
-        raise UsageError(f"{text!r} is not a duration", "write it as 30, 30s, 500ms, 2m, 1h, 7d or 1w")
+        raise UsageError(f"{text!r} is not a duration", "write a duration such as 30, 30s, 500ms, 2m, 1h, 7d or 1w")
     return duration_ms / 1000
 
 

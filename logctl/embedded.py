@@ -90,7 +90,7 @@ class Node:
             log = runner.node_log
             runner.stop(self._timeout_s)
             if isinstance(failure, LogctlError):
-                raise _with_log("the node did not start", failure, log) from None
+                raise _with_log("the embedded node did not start", failure, log) from None
             raise
         self._runner = runner
         self._end = weakref.finalize(self, _end_of, os.getpid(), runner)
@@ -180,7 +180,7 @@ class Node:
             with Client(parse_addresses(self.bootstrap_servers), "logctl-embedded") as client:
                 yield Cluster(client), Deadline(self._timeout_s)
         except Unreachable as failure:
-            raise _with_log("the node does not answer", failure, self.node_log) from None
+            raise _with_log("the embedded node does not answer", failure, self.node_log) from None
 
 
 class SchemaRegistry:
@@ -265,7 +265,7 @@ def _with_log(what: str, failure: LogctlError, log: str) -> LogctlError:
     """The failure with the last lines of the node's log."""
     report = [f"{what}: {failure.message}", *([failure.hint] if failure.hint else [])]
     lines = log.splitlines()[-_LOG_LINES:]
-    report += ["the node's log ends:", *(f"  {line}" for line in lines)] if lines else []
+    report += ["the last lines of the node's log:", *(f"  {line}" for line in lines)] if lines else []
     kind = type(failure) if isinstance(failure, UsageError | DeadlineExceeded | Unreachable) else OperationFailed
     return kind("\n".join(report), failure.hint)
 

@@ -46,7 +46,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--kafka-mode",
         choices=("process", "thread"),
-        help="run the kafka_node fixture in a process or in a thread (default: process)",
+        help="run the kafka_node fixture's broker in a separate process or in a thread (default: process)",
     )
     parser.addini(
         "kafka_settings",
@@ -54,7 +54,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         type="linelist",
         default=[],
     )
-    parser.addini("kafka_mode", "where the kafka_node fixture runs: process or thread", default="process")
+    parser.addini("kafka_mode", "where the kafka_node fixture's broker runs: process or thread", default="process")
 
 
 def pytest_configure(config: pytest.Config) -> None:

@@ -6,7 +6,7 @@ description: |
 parameters:
   node: {type: broker, description: The id of the new broker.}
   throttle: {type: text, description: "Replication limit per broker and second: 50MiB, auto or none.", default: auto}
-  allow: {type: list, description: "Comma-separated gates that may be closed, such as racks or disk.", default: []}
+  allow: {type: list, description: "Comma-separated safety checks that may fail, such as racks or disk.", default: []}
 steps:
   - name: broker ${node} is in the cluster
     until: brokers.exists(b, b.id == node)

@@ -11,7 +11,7 @@ parameters:
   keep: {type: duration, description: Keep records newer than this duration., default: 24h}
   full:
     type: number
-    description: The used fraction at which a disk counts as full.
+    description: The share of a disk in use, from 0 to 1, at which the disk counts as full.
     default: 0.85
     check: value > 0.0 && value <= 1.0
 steps:

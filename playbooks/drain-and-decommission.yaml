@@ -7,7 +7,7 @@ description: |
 parameters:
   node: {type: broker, description: The id of the broker to remove.}
   throttle: {type: text, description: "Replication limit per broker and second: 50MiB, auto or none.", default: auto}
-  allow: {type: list, description: "Comma-separated gates that may be closed, such as racks or disk.", default: []}
+  allow: {type: list, description: "Comma-separated safety checks that may fail, such as racks or disk.", default: []}
   data: {type: text, description: The data folder of a local node; by default your own data folder., default: null}
 steps:
   - name: no replica is missing

@@ -6,10 +6,10 @@ description: |
   only the records that were written after the failover. If the original cluster was lost, it may hold records that never
   reached the other cluster, and their partitions stop: `logctl mirror resume` keeps those records and continues.
 parameters:
-  mirror: {type: text, description: "The name of the mirror that copies back, as in `logctl mirror list`."}
+  mirror: {type: text, description: "The mirror that copies back to this cluster, as in `logctl mirror list`."}
   max_lag:
     type: integer
-    description: Ask to stop the applications when the mirror is at most this many offsets behind.
+    description: Prompt to stop the applications once the mirror is at most this many offsets behind.
     default: 10000
     check: value >= 0
 steps:

@@ -14,7 +14,7 @@ steps:
   - name: this cluster can take the applications
     check: cluster.offline_partitions == 0 && cluster.under_min_isr == 0
     otherwise: some partitions of this cluster cannot be written; see `logctl cluster health`
-  - approve: Are the applications kept from writing to the source, also if it comes back?
+  - approve: Are the applications blocked from writing to the source cluster, even if it comes back?
   - name: stop the mirror and move the groups
     change: mirror failover
     with: {mirror: "${mirror}", source_lost: true}

@@ -9,7 +9,7 @@ parameters:
   mirror: {type: text, description: "The name of the mirror, as in `logctl mirror list`."}
   max_lag:
     type: integer
-    description: Ask to stop the applications when the mirror is at most this many offsets behind.
+    description: Prompt to stop the applications once the mirror is at most this many offsets behind.
     default: 10000
     check: value >= 0
 steps:

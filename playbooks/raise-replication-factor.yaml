@@ -7,7 +7,7 @@ parameters:
   topic: {type: topic, description: The topic that gets more replicas.}
   factor: {type: integer, description: The new replication factor., default: 3, check: value >= 1}
   throttle: {type: text, description: "Replication limit per broker and second: 50MiB, auto or none.", default: auto}
-  allow: {type: list, description: "Comma-separated gates that may be closed, such as racks or disk.", default: []}
+  allow: {type: list, description: "Comma-separated safety checks that may fail, such as racks or disk.", default: []}
 steps:
   - name: no partition is without a leader
     check: cluster.offline_partitions == 0

@@ -7,7 +7,7 @@ parameters:
   dead: {type: broker, description: The id of the broker that is lost.}
   new: {type: broker, description: The id of the replacement broker.}
   throttle: {type: text, description: "Replication limit per broker and second: 50MiB, auto or none.", default: auto}
-  allow: {type: list, description: "Comma-separated gates that may be closed, such as racks or disk.", default: []}
+  allow: {type: list, description: "Comma-separated safety checks that may fail, such as racks or disk.", default: []}
 steps:
   - name: broker ${dead} is down
     check: "!brokers.exists(b, b.id == dead)"

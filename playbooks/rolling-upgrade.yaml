@@ -15,7 +15,7 @@ parameters:
   kafka_home: {type: text, description: The folder of the new Apache Kafka on each machine., default: null}
   release:
     type: text
-    description: The release whose feature levels are set when all brokers run it, such as 4.4; none if not given.
+    description: Raise the feature levels to this Kafka release, such as 4.4, after the upgrade; by default they stay.
     default: null
   blocking:
     type: boolean

@@ -12,18 +12,18 @@ parameters:
     check: value.startsWith('env:') || value.startsWith('file:') || value.startsWith('keyring:')
   old:
     type: text
-    description: The mechanism that clients log in with now.
+    description: The SCRAM mechanism that clients log in with now.
     default: SCRAM-SHA-256
     choices: [SCRAM-SHA-256, SCRAM-SHA-512]
   new:
     type: text
-    description: The mechanism of the new password.
+    description: The SCRAM mechanism of the new password.
     default: SCRAM-SHA-512
     choices: [SCRAM-SHA-256, SCRAM-SHA-512]
 steps:
   - name: the mechanisms differ
     check: old != new
-    otherwise: the new password needs the mechanism that is not in use, or clients with the old password are locked out
+    otherwise: the parameters old and new must name different SCRAM mechanisms, or the new password locks out clients
   - name: give ${user} a password for ${new}
     change: user alter
     with: {name: "${user}", password: "${password}", mechanism: "${new}"}

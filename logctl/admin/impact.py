@@ -41,7 +41,8 @@ def _deletions(cluster: Cluster, topics: list[str]) -> tuple[str, ...]:
     topics.sort(key=lambda name: name not in readers)
     lines = [f"topic {name} {sizes[name]}; {readers.get(name, without_readers)}" for name in topics[:_TOPICS_SHOWN]]
     if rest := topics[_TOPICS_SHOWN:]:
-        lines.append(f"and {counted(len(rest), 'more topic')}, {sum(name in readers for name in rest):,} with readers")
+        read_count = sum(name in readers for name in rest)
+        lines.append(f"and {counted(len(rest), 'more topic')}, {read_count:,} of them read by consumer groups")
     return tuple(lines)
 
 
@@ -66,7 +67,9 @@ def _readers(cluster: Cluster) -> tuple[dict[str, str], str]:
         by_topic, failures = topic_readers(cluster, Deadline(_TIMEOUT_S))
     except LogctlError as error:
         by_topic, failures = {}, {"": error}
-    none = f"its readers are unknown ({_why([*failures.values()])})" if failures else "no visible group reads it"
+    none = "no consumer group visible to you reads it"
+    if failures:
+        none = f"the groups that read it are unknown ({_why([*failures.values()])})"
     return {topic: _read_by(readers) for topic, readers in by_topic.items()}, none
 
 

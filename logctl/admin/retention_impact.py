@@ -46,7 +46,7 @@ def retention_impact(plan: Plan, cluster: Cluster, deadline: Deadline) -> list[s
         try:
             lines.append(_deletion_line(cluster, topic, limits, deadline))
         except LogctlError as error:
-            lines.append(f"topic {topic}: cannot estimate how much the new retention deletes ({error.message})")
+            lines.append(f"topic {topic}: cannot estimate how much data the new retention deletes ({error.message})")
     return lines
 
 
@@ -59,11 +59,11 @@ def local_retention_impact(plan: Plan, cluster: Cluster) -> list[str]:
             starts = {place: partition.local_start_offset or 0 for place, partition in tiered.items()}
             moved = sum(cut.deleted_bytes for cut in _cuts(cluster, topic, limits, sizes, starts, deadline).values())
         except LogctlError as error:
-            lines.append(f"topic {topic}: cannot estimate how much leaves the disks ({error.message})")
+            lines.append(f"topic {topic}: cannot estimate how much data the local retention removes ({error.message})")
             continue
-        effect = f"up to {size_text(moved)} leave the disks once uploaded, in whole segments"
+        effect = f"up to {size_text(moved)} are deleted locally, in whole segments, once in remote storage"
         held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk, not counting replication"
-        lines.append(f"{held}; {effect if moved else 'nothing leaves the disks now'}")
+        lines.append(f"{held}; {effect if moved else 'nothing is deleted locally now'}")
     return lines
 
 
@@ -86,7 +86,10 @@ def remote_loss_impact(plan: Plan, cluster: Cluster, deadline: Deadline) -> list
         together = rest[0]._replace(partitions=tuple(partition for tier in rest for partition in tier.partitions))
         lines.append(f"and {remote_only_text(together)} of {counted(len(rest), 'more topic')}")
     if any(one.shortest is None for tier in tiered for one in tier.partitions):
-        lines.append("not all followers report their local logs; one with a shorter log loses more once it leads")
+        lines.append(
+            "some followers do not report where their local log starts; without remote storage, more records are "
+            "lost if a follower with a shorter local log becomes the leader"
+        )
     return lines
 
 
@@ -100,7 +103,7 @@ def remote_only_text(tier: TopicTier) -> str:
 
 def _remote_loss_line(cluster: Cluster, tier: TopicTier, deadline: Deadline) -> str:
     if tier.total("remote_only_records") == 0:
-        return f"topic {tier.name} loses no record now: all its records are on the disks too"
+        return f"topic {tier.name} loses no record now: all its records are also on the brokers' disks"
     line = f"topic {tier.name} loses {remote_only_text(tier)}, which some replicas have only in remote storage"
     if tier.total("remote_only_records") is None:
         return line
@@ -131,7 +134,7 @@ def _deletion_line(cluster: Cluster, topic: str, limits: Mapping[str, int], dead
     cuts = _cuts(cluster, topic, limits, dict.fromkeys(sizes, 1), {}, deadline)
     held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk, and an unreported size in remote storage"
     if not (records := sum(cut.offset - cut.first for cut in cuts.values())):
-        return f"{held}; nothing is deleted now"
+        return f"{held}; the new retention deletes nothing now"
     deleted = f"up to {counted(records, 'record')} are deleted in whole segments"
     return f"{held}; {deleted}; {_readers_text(cluster, cuts, deadline)}"
 
@@ -194,7 +197,7 @@ def _setting(cluster: Cluster, topic: str, name: str, deadline: Deadline) -> str
 def _line(cluster: Cluster, topic: str, cuts: Mapping[TopicPartition, _Cut], deadline: Deadline) -> str:
     held, deleted = sum(cut.size_bytes for cut in cuts.values()), sum(cut.deleted_bytes for cut in cuts.values())
     if not deleted:
-        return f"topic {topic} holds {size_text(held)}; nothing is deleted now"
+        return f"topic {topic} holds {size_text(held)}; the new retention deletes nothing now"
     readers = _readers_text(cluster, cuts, deadline)
     return f"topic {topic} holds {size_text(held)}; up to {size_text(deleted)} are deleted in whole segments; {readers}"
 
@@ -218,6 +221,6 @@ def _readers_text(cluster: Cluster, cuts: Mapping[TopicPartition, _Cut], deadlin
     names = [f"{name} (about {count:,} records)" for name, count in unread.items() if count]
     if not names:
         if found.failures:
-            return "some groups could not be checked for unread records"
-        return "no visible group still has to read the records to be deleted"
-    return f"not yet read by {listed(names, _GROUPS_SHOWN)}"
+            return "some consumer groups could not be checked for unread records"
+        return "no consumer group that you may describe still has to read the records to be deleted"
+    return f"not yet read by {'group' if len(names) == 1 else 'groups'} {listed(names, _GROUPS_SHOWN)}"

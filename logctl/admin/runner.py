@@ -118,7 +118,9 @@ class ChangeRun:
             session.deadline.renew()  # the time that the operator took for the answer does not count
         recorder = self._recorder()
         if recorder is None:
-            yield Unjournalled("LOGCTL_JOURNAL=off: this change is not in the journal, and cannot be resumed or undone")
+            yield Unjournalled(
+                "LOGCTL_JOURNAL=off: this change is not in the audit journal, and cannot be resumed or undone"
+            )
         try:
             yield from execute(
                 self.whole_plan, session.cluster, session.deadline, run_health_checks, recorder, self._left

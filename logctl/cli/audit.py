@@ -81,7 +81,9 @@ def list_command(
     state: Annotated[
         list[str] | None,
         typer.Option(
-            "--state", metavar="STATE", help="Only changes in this state, such as interrupted or done. May be repeated."
+            "--state",
+            metavar="STATE",
+            help="List only changes in this state, such as interrupted or done. May be repeated.",
         ),
     ] = None,
     limit: Annotated[
@@ -122,8 +124,8 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
 
     The state of each resource is read first. Resources in the target state are skipped, and resources in the old state
     are changed. If a resource is in any other state, the command stops. The command connects to the cluster of the
-    original change. If the newest change is done, 'last' is the cluster's last reassignment or rolling restart, if that
-    was interrupted. A change that is done is never repeated.
+    original change. The id 'last' means the newest change or, if the newest change is done, the cluster's last
+    reassignment or rolling restart if that was interrupted. A change that is done is never repeated.
 
     \b
     Example:
@@ -168,8 +170,8 @@ def _history() -> History:
 
     history = read_history(Journal())
     if history.damaged:
-        told = "1 journal line" if history.damaged == 1 else f"{history.damaged} journal lines"
-        output.warn(f"{Journal().path}: {told} cannot be read, possibly after a crash; the other entries are shown")
+        lines = "1 audit journal line" if history.damaged == 1 else f"{history.damaged} audit journal lines"
+        output.warn(f"{Journal().path}: {lines} cannot be read, possibly after a crash; the other entries are shown")
     return history
 
 
@@ -178,7 +180,7 @@ def _states(given: list[str] | None) -> set[str]:
 
     for state in given or ():
         if state not in STATES:
-            raise UsageError(f"unknown plan state {state!r}", f"choose from: {', '.join(STATES)}")
+            raise UsageError(f"--state: {state!r} is not a state of a change", f"choose from: {', '.join(STATES)}")
     return set(given or ())
 
 

@@ -49,7 +49,9 @@ def restart_flags(
     max_backoff: Annotated[
         str | None,
         typer.Option(
-            metavar="DURATION", help="With --watch: the delay between restarts doubles up to this time. Default: 15m."
+            metavar="DURATION",
+            help="With --watch: longest delay between restarts of a failed task; the delay doubles up to this limit. "
+            "Default: 15m.",
         ),
     ] = None,
 ) -> dict[str, Any] | Unresolved:

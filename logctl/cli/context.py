@@ -25,6 +25,15 @@ MaybeName = Annotated[
     typer.Argument(metavar="[CONTEXT]", help="A context (a saved cluster connection). Default: the current context."),
 ]
 _PROPERTY_HELP = "A Kafka client property. Give a secret as env:VAR, file:PATH, keyring:SERVICE/USER or prompt:."
+_Guard = Annotated[
+    str,
+    typer.Option(
+        "--guard",
+        metavar="none|confirm|type-name|read-only",
+        help="Protect the context's cluster: 'confirm' asks before a change, 'type-name' asks for the resource's "
+        "name before a risky change, and 'read-only' refuses all changes.",
+    ),
+]
 
 
 def register(app: typer.Typer) -> None:
@@ -48,8 +57,8 @@ def register(app: typer.Typer) -> None:
 
 class ShownContext(ListedContext):
     command_config: Annotated[str | None, "file of client properties, read before the context's own properties"]
-    properties: Annotated[dict[str, str], "client properties; for a secret only its source is shown"]
-    nodes: Annotated[list[str], "the machines in the context's inventory"]
+    properties: Annotated[dict[str, str], "client properties; for a secret, only its source, such as env:VAR"]
+    nodes: Annotated[list[str], "names of the cluster's machines, from the context's inventory"]
 
 
 class TestedContext(TypedDict):
@@ -57,7 +66,7 @@ class TestedContext(TypedDict):
     cluster_id: str | None
     expected_cluster_id: str | None
     brokers: Annotated[int, "number of brokers in the cluster"]
-    latency_ms: Annotated[float, "round-trip time of the fastest of three requests"]
+    latency_ms: Annotated[float, "round-trip time to the cluster: the fastest of three requests"]
     security_protocol: str
     login: Annotated[str | None, "SASL mechanism and user name of the login; null without a login"]
     tls_version: str | None
@@ -178,14 +187,7 @@ def add_command(
         str | None,
         typer.Option("--colour", "--color", metavar="COLOUR", help="Colour in which the context's name is shown."),
     ] = None,
-    guard: Annotated[
-        str,
-        typer.Option(
-            "--guard",
-            metavar="none|confirm|type-name|read-only",
-            help="How changes to the context's cluster are confirmed; read-only refuses all changes.",
-        ),
-    ] = "none",
+    guard: _Guard = "none",
     use: Annotated[bool, typer.Option("--use", help="Make the new context the current context.")] = False,
     replace: Annotated[bool, typer.Option("--replace", help="Overwrite an existing context of the same name.")] = False,
 ) -> None:

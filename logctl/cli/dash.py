@@ -51,7 +51,9 @@ Schema = Annotated[
         "--schema", metavar="FILE[:MESSAGE]", help="Avro schema or Protobuf descriptor set for decoding records."
     ),
 ]
-About = Annotated[str, typer.Argument(metavar="[NAME]", help="The resource to show in the view, such as a topic name.")]
+About = Annotated[
+    str, typer.Argument(metavar="[NAME]", help="The resource to show when the dashboard opens, such as a topic name.")
+]
 Demo = Annotated[
     bool,
     typer.Option("--demo", help="Start and show a temporary three-node cluster with sample traffic and services."),
@@ -67,7 +69,9 @@ Incidents = Annotated[
 ]
 RecordFile = Annotated[
     Path | None,
-    typer.Option("--record", metavar="FILE", help="Record the dashboard's data in a new file, for --replay."),
+    typer.Option(
+        "--record", metavar="FILE", help="Record the dashboard's data in a new file, to view later with --replay."
+    ),
 ]
 
 
@@ -114,7 +118,7 @@ def dash_command(
     the properties logctl.mask and schema.registry.url.
 
     \b
-    Examples, the second shows a recording that `logctl observe` or --record has made:
+    Examples (--replay shows a recording that `logctl observe` or --record has made):
       logctl dash -b localhost:9092
       logctl dash --replay monday.rec
       logctl dash --demo --incident broker

@@ -13,8 +13,12 @@ from logctl.errors import UsageError
 if TYPE_CHECKING:
     from logctl.services.runtime import ServiceMain
 
-_Heap = Annotated[str, typer.Option(metavar="SIZE", help="Largest heap of the JVM, which holds the state of all jobs.")]
-_Slots = Annotated[int, typer.Option(metavar="N", min=1, max=256, help="Task slots; each running job needs a slot.")]
+_Heap = Annotated[
+    str, typer.Option(metavar="SIZE", help="Maximum heap of Flink's JVM; the heap holds the state of all jobs.")
+]
+_Slots = Annotated[
+    int, typer.Option(metavar="N", min=1, max=256, help="Number of Flink task slots; each running job needs a slot.")
+]
 _Settings = Annotated[
     list[str] | None,
     typer.Option("-c", metavar="NAME=VALUE", help="A Flink setting, such as parallelism.default=2. Repeatable."),
@@ -34,8 +38,8 @@ def run_command(
 ) -> ServiceMain:
     """Run Apache Flink and its SQL gateway in one JVM, on loopback.
 
-    `logctl sql --engine flink` finds this gateway for the same cluster. Jobs end when the service stops. It needs a
-    JDK 17, and Maven for the first start.
+    `logctl sql --engine flink` finds this gateway for the same cluster. Jobs end when the service stops. Flink needs
+    a JDK 17, and Maven for the first start.
 
     \b
     Examples:
@@ -46,7 +50,7 @@ def run_command(
     from logctl.services.flink.supervisor import FlinkSetup, parse_flink_settings, run_flink
 
     if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
-        raise UsageError(f"--heap {heap} is not a size", "write it like 512m or 2g")
+        raise UsageError(f"--heap {heap} is not a size", "give a size such as 512m or 2g")
     given = parse_flink_settings(settings or ())
     setup = FlinkSetup(flink_with_progress().jars, port, heap, slots, given)
     return lambda service: run_flink(service, setup)

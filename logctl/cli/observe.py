@@ -33,7 +33,8 @@ def observe_command(
     bootstrap: Bootstrap = None,
     command_config: CommandConfig = None,
     record: Annotated[
-        Path | None, typer.Option("--record", metavar="FILE", help="File to record to; must not exist yet.")
+        Path | None,
+        typer.Option("--record", metavar="FILE", help="File to write the recording to; must not exist yet."),
     ] = None,
     every: Annotated[
         str,

@@ -48,7 +48,7 @@ RunId = Annotated[
     typer.Argument(metavar="ID", help="A run id from `logctl playbook history`, a prefix of the id, or 'last'."),
 ]
 _UNNAMED = "no playbook was named"
-_NO_RUN = "no run was named"
+_NO_RUN = "no playbook run was named"
 
 
 def register(app: typer.Typer) -> None:
@@ -194,11 +194,11 @@ def resume(call: CommonOptions, run_id: RunId = None, secrets: Secrets = None, a
 
     record = _settled(run_id, "resumed")
     if record.state == DONE:
-        output.note(f"run {record.run_id} is done; nothing to do")
+        output.note(f"playbook run {record.run_id} is done; nothing to do")
         return Exit.DONE
     if record.is_rollback:
         raise Declined(
-            f"run {record.run_id} cannot be resumed: its rollback has started",
+            f"playbook run {record.run_id} cannot be resumed: its rollback has started",
             f"finish the rollback with `logctl playbook rollback {record.run_id}`",
         )
     playbook = read_playbook(record.text, record.source)
@@ -318,14 +318,16 @@ def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str
     secrets = {one.name: one for one in playbook.parameters if one.type == SECRET and record.parameters[one.name]}
     if others := sorted(given.keys() - secrets.keys()):
         raise UsageError(
-            f"{others[0]} is not a secret parameter of run {record.run_id}",
-            "pass only secret parameters; the others keep the values that the run started with",
+            f"{others[0]} is not a secret parameter of playbook run {record.run_id}",
+            "pass only secret parameters; the other parameters keep the values that the run started with",
         )
     values = dict(record.parameters)
     for name, parameter in secrets.items():
         values[name] = given[name] if name in given else asked(parameter)
         if values[name] is None:
-            raise UsageError(f"the secret {name} was not saved with the run", f"add -p {name}=env:VARIABLE")
+            raise UsageError(
+                f"the secret parameter {name} was not saved with the playbook run", f"add -p {name}=env:VARIABLE"
+            )
     return values_of(playbook, values)
 
 
@@ -355,14 +357,15 @@ def _carry_out(
     whole = planned.whole()
     if record is not None and record.cluster_id != whole.cluster_id:
         raise UsageError(
-            f"run {record.run_id} started on cluster {record.cluster_id}, but logctl is connected to "
+            f"playbook run {record.run_id} started on cluster {record.cluster_id}, but logctl is connected to "
             f"cluster {whole.cluster_id}",
             "name the cluster of the playbook run with -b or -C",
         )
     show_plan(planned)
     if planned.refusals:
         first = planned.refusals[0]
-        raise OperationFailed(f"step {first.key} would be refused: {first.sentences[0]}", *first.sentences[1:2])
+        message = f"playbook step {first.key} would be refused: {first.sentences[0]}"
+        raise OperationFailed(message, *first.sentences[1:2])
     if call.flags.dry_run:
         return _dry(planned, call)
     if whole.steps:
@@ -400,11 +403,11 @@ def _settled(run_id: str | None, verb: str) -> PlaybookRecord:
     record = read_runs(Journal()).find(required(run_id, _NO_RUN))
     if record.state == RUNNING:
         raise Declined(
-            f"run {record.run_id} cannot be {verb}: process {record.pid} of {record.by} is still running it",
+            f"playbook run {record.run_id} cannot be {verb}: process {record.pid} of {record.by} is still running it",
             "wait for the run to finish, or stop its process",
         )
     if record.state == UNDONE:
-        raise Declined(f"run {record.run_id} cannot be {verb}: the run was already rolled back")
+        raise Declined(f"playbook run {record.run_id} cannot be {verb}: the run was already rolled back")
     return record
 
 

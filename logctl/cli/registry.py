@@ -26,8 +26,8 @@ _Group = Annotated[
     typer.Option(
         "--group",
         metavar="GROUP",
-        help="Group in which the registry instances elect the instance that writes. "
-        "Default: schema-registry, or schema-registry-TOPIC with another topic.",
+        help="Kafka group in which the registry instances elect the instance that writes to the schemas topic. "
+        "Default: schema-registry, or schema-registry-TOPIC if --topic is not the default.",
     ),
 ]
 _SessionTimeout = Annotated[
@@ -35,7 +35,7 @@ _SessionTimeout = Annotated[
     typer.Option(
         "--session-timeout",
         metavar="DURATION",
-        help="Time without heartbeats after which another registry instance takes over the writes.",
+        help="Time without heartbeats from the registry instance that writes schemas, after which another takes over.",
     ),
 ]
 _Compatibility = Annotated[
@@ -43,7 +43,8 @@ _Compatibility = Annotated[
     typer.Option(
         "--compatibility",
         metavar="COMPATIBILITY",
-        help="Schema compatibility level, such as BACKWARD or FULL, until a global level is set in the registry.",
+        help="Schema compatibility level, such as BACKWARD or FULL, that applies until a global level is set in the "
+        "registry.",
     ),
 ]
 _AdvertisedUrl = Annotated[
@@ -86,7 +87,7 @@ _Authority = Annotated[
     ),
 ]
 _ClientAuth = Annotated[
-    bool, typer.Option("--https-client-auth", help="Require a client certificate that --https-ca has signed.")
+    bool, typer.Option("--https-client-auth", help="Require a client certificate signed by a CA in --https-ca.")
 ]
 
 

@@ -33,7 +33,7 @@ def register(app: typer.Typer) -> None:
     """Add `logctl state`."""
     state = typer.Typer(
         no_args_is_help=True,
-        help="Export topics, ACLs, quotas, users, schemas and connectors to files, and apply them.",
+        help="Export topics, ACLs, quotas, users, schemas and connectors to files, and apply such files.",
     )
     state.command("export")(export_command)
     state.command("plan")(plan_command)
@@ -54,7 +54,8 @@ def export_command(
         ),
     ] = None,
     owner: Annotated[
-        str, typer.Option("--owner", metavar="NAME", help="Team or application that the file names as owner.")
+        str,
+        typer.Option("--owner", metavar="NAME", help="Team or application to name as the owner in the exported file."),
     ] = "exported",
     topic: Annotated[
         list[str] | None,
@@ -76,7 +77,7 @@ def export_command(
     ] = None,
     user: Annotated[
         list[str] | None,
-        typer.Option("--user", metavar="PATTERN", help="Export only the users that match this pattern."),
+        typer.Option("--user", metavar="PATTERN", help="Export only the SCRAM users that match this pattern."),
     ] = None,
     subject: Subjects = None,
     connector: Connectors = None,

@@ -88,21 +88,21 @@ AlterPartition               | 2.7    | report in-sync replicas to the controlle
 UpdateFeatures               | 3.3    | raise or lower the feature levels of the cluster
 Envelope                     | 2.8    | pass a client's request on to the controller
 FetchSnapshot                | 2.8    | copy a snapshot of the metadata log
-DescribeCluster              | 2.8    | show brokers, fenced ones too since 4.0
+DescribeCluster              | 2.8    | show brokers (since Kafka 4.0 also fenced brokers)
 DescribeProducers            | 2.8    | show the producers of a partition
 BrokerRegistration           | 2.8    | join the cluster as a broker
 BrokerHeartbeat              | 2.8    | stay in the cluster as a broker
-UnregisterBroker             | 3.3    | remove a broker that is gone from the cluster
+UnregisterBroker             | 3.3    | remove the registration of a stopped broker
 DescribeTransactions         | 3.0    | show transactions
 ListTransactions             | 3.0    | list transactions
 AllocateProducerIds          | 3.0    | allocate producer ids to brokers
-ConsumerGroupHeartbeat       | 4.0    | take part in a consumer group of the newer protocol
+ConsumerGroupHeartbeat       | 4.0    | take part in a consumer group of the KIP-848 protocol
 ConsumerGroupDescribe        | 4.0    | show the members of consumer groups
 ControllerRegistration       | 3.7    | join the cluster as a controller
-GetTelemetrySubscriptions    | 3.7    | learn which client metrics are wanted
+GetTelemetrySubscriptions    | 3.7    | ask brokers which client metrics to send
 PushTelemetry                | 3.7    | send client metrics to brokers
 AssignReplicasToDirs         | 3.7    | report the directory of a replica to the controller
-ListConfigResources          | 3.7    | list config resources: client metrics, all since 4.1
+ListConfigResources          | 3.7    | list config resources (before Kafka 4.1 only client metrics)
 DescribeTopicPartitions      | 3.8    | show partitions page by page, with eligible leaders
 ShareGroupHeartbeat          | 4.1    | take part in a share group
 ShareGroupDescribe           | 4.1    | show the members of share groups
@@ -122,7 +122,7 @@ DescribeShareGroupOffsets    | 4.1    | show the start offsets of share groups
 AlterShareGroupOffsets       | 4.1    | move the start offsets of share groups
 DeleteShareGroupOffsets      | 4.1    | delete the start offsets of share groups
 StreamsGroupTopologyDescriptionUpdate | 4.4 | describe the topology of a streams group
-UnregisterController         | 4.4    | remove a controller that is gone from the cluster
+UnregisterController         | 4.4    | remove the registration of a stopped controller
 """
 """API, the release of Apache Kafka since which clusters without ZooKeeper have it, and what it is good for (to follow
 'to')."""
@@ -208,7 +208,7 @@ def lacking(api: str) -> NotOffered:
         return NotOffered(f"this cluster does not offer {api} (key {key}); only logctl nodes offer it")
     since = CAPABILITIES[api].since
     return NotOffered(
-        f"this cluster does not offer {api} (key {key}); Apache Kafka does since {since}",
+        f"this cluster does not offer {api} (key {key}), which was added in Apache Kafka {since}",
         "run `logctl cluster capabilities` to list the supported APIs",
     )
 
@@ -225,7 +225,8 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
     lowest, highest = offered
     if lowest > ours.highest or highest < BY_NAME[api].request.versions.lowest:
         raise NotOffered(
-            f"this cluster offers {api} (key {key}) in versions {lowest} to {highest}, and logctl supports {ours}",
+            f"this cluster offers {api} (key {key}) in versions {lowest} to {highest}, but logctl supports "
+            f"versions {ours}",
             "upgrade logctl: a newer release may support these versions"
             if lowest > ours.highest
             else "the cluster is too old for this request",
@@ -250,12 +251,12 @@ class Offer(NamedTuple):
         """What the cluster can or cannot do, and what an operator misses by it."""
         about = self.capability
         if not self.lacked_by:
-            return f"offers {self.api} to {about.called}"
+            return f"the cluster offers {self.api} to {about.called}"
         if self.offered_by:
             brokers = ", ".join(str(one) for one in self.lacked_by)
             word = "broker" if len(self.lacked_by) == 1 else "brokers"
-            return f"offers {self.api} to {about.called}, but not on {word} {brokers}"
-        return f"does not offer {self.api} to {about.called}; Apache Kafka does since {about.since}"
+            return f"the cluster offers {self.api} to {about.called}, but not on {word} {brokers}"
+        return f"the cluster does not offer {self.api} to {about.called} (added in Apache Kafka {about.since})"
 
 
 def offers(served: Mapping[int, Mapping[int, tuple[int, int]]], *, everything: bool = False) -> list[Offer]:
@@ -293,7 +294,7 @@ def ask_each(cluster: Cluster, deadline: Deadline) -> Gathered:
     patience = deadline.at_most(min(_PATIENCE_S, deadline.left_s / 2))
     gathered = cluster.scatter(dict.fromkeys(cluster.brokers, request), patience)
     refused = {
-        node: refusal(f"API versions of broker {node}", answer.error_code)
+        node: refusal(f"cannot read the API versions of broker {node}", answer.error_code)
         for node, answer in gathered.answers.items()
         if answer.error_code
     }

@@ -41,7 +41,8 @@ class OffsetsGone(OperationFailed):
     def __init__(self, partition: TopicPartition, wanted: int, first: int, end: int | None = None) -> None:
         where = f"partition {partition[1]} of {partition[0]}"
         if end is None:
-            message = f"{where} begins at {first}: offsets {wanted} to {first - 1} were deleted before they were read"
+            lost = f"offsets {wanted} to {first - 1} were deleted before they were read"
+            message = f"{where} begins at offset {first}: {lost}"
         else:
             message = f"{where} now ends at offset {end}, before the read position {wanted}: records were lost"
         super().__init__(message, "read the topic again")
@@ -267,7 +268,7 @@ class ChunkReader(Consumer):
             header = check_batch(batch)
             payload = compression.decompress(header.compression, batch[HEADER_BYTES:])
             if not 0 <= header.count * _SMALLEST_RECORD_BYTES <= len(payload):
-                raise InvalidRecord(f"The batch claims {header.count} records in {len(payload)} bytes")
+                raise InvalidRecord(f"The record count {header.count} is impossible for {len(payload)} bytes of data")
         except WireError as error:
             raise _damaged(queued.partition, int.from_bytes(batch[:8], "big"), error) from error
         return UnpackedBatch(queued.partition[1], header, payload, self.positions[queued.partition], queued.until)

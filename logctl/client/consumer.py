@@ -430,7 +430,7 @@ class Consumer:
         if self._withheld == _WITHHELD_AT_MOST:
             self._notices.append(
                 Notice(
-                    f"a quota has withheld the last {_WITHHELD_AT_MOST} fetch responses of broker {node}: the record "
+                    f"broker {node} throttled the last {_WITHHELD_AT_MOST} fetches and returned no records: the record "
                     "batches may be too large for this client's consumer_byte_rate quota"
                 )
             )
@@ -554,11 +554,11 @@ def _where(partition: TopicPartition) -> str:
 
 
 def _gone(partition: TopicPartition, first: int, begins: int) -> Notice:
-    return Notice(f"{_where(partition)} begins at {begins}: offsets {first} to {begins - 1} have been deleted")
+    return Notice(f"{_where(partition)} begins at offset {begins}: offsets {first} to {begins - 1} have been deleted")
 
 
 def _beyond(offset: int, held: dict[TopicPartition, Range]) -> OperationFailed:
-    ends = ", ".join(f"{_where(partition)} at {found.end}" for partition, found in list(held.items())[:5])
+    ends = ", ".join(f"{_where(partition)} ends at offset {found.end}" for partition, found in list(held.items())[:5])
     return OperationFailed(
         f"offset {offset} is beyond the end of the log: {ends}",
         "use --from end with --follow to wait for new records",
@@ -566,9 +566,9 @@ def _beyond(offset: int, held: dict[TopicPartition, Range]) -> OperationFailed:
 
 
 def _held_back(offset: int, stable: dict[TopicPartition, Range]) -> OperationFailed:
-    ends = ", ".join(f"{_where(partition)} at {found.end}" for partition, found in list(stable.items())[:5])
+    ends = ", ".join(f"{_where(partition)} at offset {found.end}" for partition, found in list(stable.items())[:5])
     return OperationFailed(
-        f"offset {offset} cannot be read with read_committed yet: an open transaction holds back {ends}",
+        f"offset {offset} cannot be read with read_committed yet: an open transaction blocks reading {ends}",
         "run `logctl txn producers --open` to see the transaction, and repeat the command when it has ended",
     )
 

@@ -95,5 +95,5 @@ def listing_failures(noun: str, topic: str, faults: CoordinatorFaults) -> dict[s
     if not faults:
         return {}
     reasons = "; ".join(f"{fault}: {', '.join(map(str, numbers))}" for fault, numbers in faults.items())
-    sentence = f"{noun} may be missing, because {topic} has partitions {reasons}"
+    sentence = f"{noun} may be missing from the list, because topic {topic} has partitions {reasons}"
     return {f"topic {topic}": OperationFailed(sentence, "see `logctl cluster health`")}

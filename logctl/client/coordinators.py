@@ -120,7 +120,7 @@ class Coordinators:
             for group in names:
                 self.of.pop(group, None)
                 unseen = isinstance(error, Unreachable) and not isinstance(error, Lost)
-                failure = type(error)(f"group {group}: its coordinator: {error.message}", error.hint)
+                failure = type(error)(f"the coordinator of group {group}: {error.message}", error.hint)
                 (again if unseen else answers.failures)[group] = failure
         for names, response in gathered.answers.items():
             yield from read(asked[names][1], response)
@@ -150,7 +150,7 @@ class Coordinators:
             located = {key: self.cluster.ask(FindCoordinatorRequest(key=key), deadline, _no_codes) for key in wanted}
         for group, found in located.items():
             if found.error_code:
-                error = refusal(f"coordinator of group {group}", found.error_code, found.error_message)
+                error = refusal(f"cannot find the coordinator of group {group}", found.error_code, found.error_message)
                 (again if found.error_code in _COME_AGAIN else answers.failures)[group] = error
             else:
                 self.of[group] = ClusterBroker(found.node_id, Address(found.host, found.port), None)

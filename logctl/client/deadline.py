@@ -73,7 +73,7 @@ class Deadline:
     def limit(self) -> str:
         """When the time was over, as the end of a message: 'within 10 s'."""
         shown_s = round(self.timeout_s, 2 if self.timeout_s >= 1 else 3)  # a part of a deadline has any fraction
-        return "before it was cancelled" if self.cancelled else f"within {shown_s:g} s"
+        return "before the operation was cancelled" if self.cancelled else f"within {shown_s:g} s"
 
     def at_most(self, timeout_s: float) -> Deadline:
         """An earlier deadline for one part of the work, never later than this one."""

@@ -16,10 +16,10 @@ def fenced_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, ClusterBro
 
     need(cluster, "DescribeCluster", deadline)
     if newest(cluster, "DescribeCluster", deadline) < 2:
-        raise NotOffered("this cluster does not report fenced brokers; Apache Kafka does since 4.0")
+        raise NotOffered("this cluster does not report fenced brokers; that needs Apache Kafka 4.0 or later")
     response = cluster.ask(DescribeClusterRequest(include_fenced_brokers=True), deadline)
     if response.error_code:
-        raise refusal("brokers of the cluster", response.error_code, response.error_message)
+        raise refusal("cannot list the brokers of the cluster", response.error_code, response.error_message)
     return {
         one.broker_id: ClusterBroker(one.broker_id, Address(one.host, one.port), one.rack)
         for one in response.brokers

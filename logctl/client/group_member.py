@@ -67,7 +67,7 @@ class GroupOccupied(OperationFailed):
     """A classic group has a member with another protocol name."""
 
     def __init__(self, group: str, member: str) -> None:
-        super().__init__(f"group {group} cannot be joined: its member {member} uses another protocol")
+        super().__init__(f"group {group} cannot be joined: its member {member} uses another group protocol")
         self.member = member
 
 

@@ -216,7 +216,7 @@ class Link:
         try:
             found = socket.getaddrinfo(self.address.host, self.address.port, type=socket.SOCK_STREAM)
         except (socket.gaierror, UnicodeError) as error:
-            self._close(Unreachable(f"{self.address}: the name does not resolve ({_reason(error)})"))
+            self._close(Unreachable(f"{self.address}: the host name does not resolve ({_reason(error)})"))
             return
         self._candidates = [(family, where) for family, _, _, _, where in found]
         self._connect_next()
@@ -284,13 +284,13 @@ class Link:
         if self.state is State.CONNECTING:
             return f"{self.address}: no answer to the connection attempt{when}"
         if self.state is State.SECURING:
-            return f"{self.address}: accepted the connection but did not answer the TLS handshake{when}"
+            return f"{self.address}: the server accepted the connection but did not answer the TLS handshake{when}"
         if self.state is State.NEGOTIATING:
             wanted = "Kafka listener" if self.secured else "plaintext Kafka listener"
-            return f"{self.address}: accepted the connection but sent nothing{when}; is it a {wanted}?"
+            return f"{self.address}: the server accepted the connection but sent nothing{when}; is this a {wanted}?"
         if self.state is State.AUTHENTICATING:
-            return f"{self.address}: did not answer the login{when}"
-        return f"{self.address}: did not answer {limit or 'in time'}"
+            return f"{self.address}: the broker did not answer the login{when}"
+        return f"{self.address}: the broker did not answer {limit or 'in time'}"
 
     # -- connecting --------------------------------------------------------------------------------------------------
 
@@ -555,20 +555,20 @@ class Link:
     def _explain_end(self) -> LogctlError:
         if self.state is State.NEGOTIATING:
             return Unreachable(
-                f"{self.address}: closed the connection without answering",
+                f"{self.address}: the server closed the connection without answering",
                 "the listener may require a client certificate (ssl.keystore.location)"
                 if self.secured
-                else "the port may expect TLS (security.protocol=SSL), or another protocol than Kafka's",
+                else "the port may expect TLS (security.protocol=SSL), or a protocol other than Kafka's",
             )
         if self.state is State.AUTHENTICATING:
-            return AccessDenied(f"{self.address}: closed the connection during the login")
+            return AccessDenied(f"{self.address}: the broker closed the connection during the login")
         if self._access.login is None and not self._answered:
             protocol = "SASL_SSL" if self.secured else "SASL_PLAINTEXT"
             return Unreachable(
-                f"{self.address}: closed the connection at the first request",
-                f"the listener may ask for a login: security.protocol={protocol}, sasl.mechanism, sasl.username",
+                f"{self.address}: the broker closed the connection at the first request",
+                f"the listener may require a login: set security.protocol={protocol}, sasl.mechanism, sasl.username",
             )
-        return Unreachable(f"{self.address}: closed the connection")
+        return Unreachable(f"{self.address}: the broker closed the connection")
 
 
 def _reason(error: Exception) -> str:

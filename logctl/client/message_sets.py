@@ -71,12 +71,12 @@ def _records(message: memoryview) -> list[Record]:
     entries = list(iter_batches(unpacked))
     inner = [_record(entry) for entry in entries]
     if not inner or sum(map(len, entries)) != len(unpacked) or any(map(codec_of, entries)):
-        raise _corrupt("does not hold whole, uncompressed messages")
+        raise _corrupt("is compressed, and its inner messages are missing, incomplete or compressed again")
     if message[_MAGIC_AT + 1] & LOG_APPEND_TIME:
         inner = [record._replace(timestamp=outer.timestamp) for record in inner]
     shift = outer.offset - inner[-1].offset
     if not all(0 <= record.offset + shift <= outer.offset for record in inner):
-        raise _corrupt("holds offsets outside its range")
+        raise _corrupt("is compressed, and an inner message has a negative offset or one above the outer message's")
     return [record._replace(offset=record.offset + shift) for record in inner]
 
 

@@ -81,7 +81,8 @@ def parse_position(text: str) -> Position:
     except _NotATime:
         raise UsageError(
             f"{text!r} is not a position in a partition",
-            "write beginning, end, an offset, -N for the last N, or a time like 2026-01-31T12:00:00Z or '10m ago'",
+            "write beginning, end, an offset, -N for the last N records, or a time like 2026-01-31T12:00:00Z or "
+            "'10m ago'",
         ) from None
 
 
@@ -110,7 +111,7 @@ def parse_time_ms(text: str, or_else: str = "") -> int:
     try:
         moment = datetime.fromisoformat(word)
     except ValueError:
-        forms = f"write a time like 2026-01-31T12:00:00Z, or @ and milliseconds since 1970{or_else}"
+        forms = f"write a time like 2026-01-31T12:00:00Z, or @ followed by milliseconds since 1970{or_else}"
         raise _NotATime(f"{text!r} is not a time", forms) from None
     if moment.tzinfo is None:
         moment = moment.replace(tzinfo=timezone.utc)  # noqa: UP017

@@ -92,5 +92,5 @@ def _undelivered(partition: TopicPartition, offset: int) -> DeadlineExceeded:
     topic, number = partition
     return DeadlineExceeded(
         f"partition {number} of {topic}, offset {offset}: remote storage has not delivered the records",
-        f"run `logctl tier status {topic}` to see errors of the store, or allow more time with --timeout",
+        f"run `logctl tier status {topic}` to see remote storage errors, or allow more time with --timeout",
     )

@@ -258,7 +258,7 @@ class Cluster:
             response = self.client.ask_one_of(self._places(request, deadline), request, deadline)
         except NotOffered:
             raise OperationFailed(
-                f"{entrance} is not a broker: it does not offer Metadata",
+                f"{entrance} is not a broker: it does not serve Metadata requests",
                 "the address may be a controller listener; give the address of a broker",
             ) from None
         except Unreachable:

@@ -77,8 +77,9 @@ def check_table(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: 
     """Returns how long the topic keeps tombstones, in seconds. Raises UnsuitableTopic, and the cluster's refusals."""
     if (partitions := _count_partitions(cluster, topic, topic_id, deadline)) != 1:
         raise UnsuitableTopic(
-            f"topic {topic} has {partitions} partitions, but its records must be totally ordered",
-            "use a topic with one partition; `logctl schema export` and `logctl schema import` move schemas there",
+            f"topic {topic} has {partitions} partitions, but must have one, to keep all its records in order",
+            "use a topic with one partition; for a schema registry, move the schemas to that topic with "
+            "`logctl schema export` and `logctl schema import`",
         )
     names = ("cleanup.policy", "delete.retention.ms")
     values = {
@@ -199,7 +200,7 @@ class TableReader:
         if self._clock() - self._last_read_s > max(_MIN_ABSENCE_S, self._tombstone_retention_s):
             raise TableOutdated(
                 f"topic {self.topic} was not read for longer than its delete.retention.ms, "
-                "so deletions may have been missed"
+                "so tombstones may have been removed before they were read"
             )
         self._last_read_s = self._clock()
 

@@ -62,17 +62,18 @@ class MaxVersions(NamedTuple):
 VERSION_1: Final = MaxVersions(11, 4, 4)
 VERSION_2: Final = MaxVersions(None, None, 5)
 _HINTS: Final = {
-    errors.COORDINATOR_NOT_AVAILABLE: "the coordinator's partition of an internal topic has no leader, or fewer "
-    "in-sync replicas than min.insync.replicas; run `logctl cluster health`",
-    errors.CONCURRENT_TRANSACTIONS: "the markers of the previous transaction of this id are not written yet; run "
-    "`logctl txn describe` to list the partitions, and `logctl cluster health` to check their leaders and replicas",
+    errors.COORDINATOR_NOT_AVAILABLE: "the coordinator's partition of __transaction_state or __consumer_offsets has "
+    "no leader, or fewer in-sync replicas than min.insync.replicas; run `logctl cluster health`",
+    errors.CONCURRENT_TRANSACTIONS: "the commit or abort markers of this transactional id's previous transaction are "
+    "not written yet; run `logctl txn describe` to list that transaction's partitions, and `logctl cluster health` "
+    "to check their leaders and replicas",
 }
 
 
 def protocol_of(cluster: Cluster, deadline: Deadline) -> MaxVersions:
     """The transaction protocol that the cluster has finalized. Raises NotOffered."""
     if newest(cluster, "EndTxn", deadline) < 0 or newest(cluster, "InitProducerId", deadline) < _FIRST_INIT_WITH_EPOCH:
-        raise NotOffered("this cluster does not offer transactions with epoch bumps; Apache Kafka does since 2.5")
+        raise NotOffered("this cluster does not offer transactions with epoch bumps (added in Apache Kafka 2.5)")
     response = cluster.ask(ApiVersionsRequest("logctl", __version__), deadline)
     levels = {feature.name: feature.max_version_level for feature in response.finalized_features}
     return VERSION_2 if levels.get("transaction.version", 0) >= 2 else VERSION_1

@@ -326,7 +326,8 @@ class NodeComponents:
                 lambda controller: stop_broker(controller, self.settings.node_id), lambda decision: None
             )
         except WireError as error:
-            self._log_event("metadata", f"The controlled shutdown could not be recorded: {error.message}")
+            message = f"The controlled shutdown could not be written to the metadata log: {error.message}"
+            self._log_event("metadata", message)
 
     def log_notes(self) -> None:
         """Move the notes of the metadata log to the node's log."""

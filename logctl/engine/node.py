@@ -156,7 +156,9 @@ class NodeProcess:
                 self._log_event("start", message)
         identities = self._folders.identities()
         cluster_id = identities[0].cluster_id
-        self._log_event("start", f"Node {self.settings.node_id} of cluster {cluster_id} starts, process {os.getpid()}")
+        self._log_event(
+            "start", f"Node {self.settings.node_id} of cluster {cluster_id} is starting as process {os.getpid()}"
+        )
         for remark in (*self.settings.repeated, *self.settings.remarks):
             self._log_event("settings", remark)
         self._describe(cluster_id, "starting", [])
@@ -239,9 +241,8 @@ class NodeProcess:
                 try:
                     self._access.load()
                 except UsageError as error:
-                    self._log_event(
-                        "peers", f"Connections to other nodes keep their previous settings: {error.message}"
-                    )
+                    kept = "Connections to other nodes keep their previous TLS and SASL settings"
+                    self._log_event("peers", f"{kept}: {error.message}")
 
         def look_again() -> None:
             look()
@@ -373,7 +374,7 @@ class NodeProcess:
             self._loop.add_reader(descriptor, self._input_ended, descriptor)
         except PermissionError:
             raise UsageError(
-                "cannot wait for the end of standard input: it is neither a pipe nor a terminal",
+                "the node is set to stop when standard input closes, but standard input is not a pipe or a terminal",
                 "start the node with a pipe as its standard input",
             ) from None
 
@@ -392,7 +393,7 @@ class NodeProcess:
             return
         self._signalled_s = now_s
         if self._stopping is not None:
-            self._log_event("stop", f"{number.name} again: ending at once")
+            self._log_event("stop", f"Received {number.name} again: ending at once, without a clean shutdown")
             signal.signal(number, signal.SIG_DFL)
             os.kill(os.getpid(), number)
             return

@@ -38,7 +38,7 @@ class Payloads:
             self._warn(f"{self._source} begins with a byte order mark, which is sent as part of the first record")
         elif mark and b"\0" in piece:
             raise UsageError(
-                f"{self._source} is text in {encoding[:6].upper()}, which cannot be split into lines",
+                f"{self._source} is text in {encoding[:6].upper()}, which logctl cannot split into one record per line",
                 "save the file as UTF-8, or send it as one record with --raw",
             )
         return piece

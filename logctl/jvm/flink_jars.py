@@ -25,7 +25,7 @@ _REQUEST: Final = MavenRequest(
         Coordinates("com.github.luben", "zstd-jni", "1.5.6-10"),  # Flink brings only the other compression codecs
         Coordinates("org.apache.logging.log4j", "log4j-slf4j-impl", LOG4J),
     ],
-    "name a running gateway with --flink URL",
+    "name a running Flink SQL gateway with --flink URL",
 )
 
 

@@ -37,7 +37,7 @@ def jdk(program: str = "Apache Kafka") -> Jdk:
         if version >= JAVA_AT_LEAST:
             return Jdk(candidate, version)
         seen.append(f"{candidate} is version {version}" if version else f"{candidate} does not run")
-    found = "; ".join(seen) or "no java on PATH and JAVA_HOME is not set"
+    found = "; ".join(seen) or "there is no java on PATH, and JAVA_HOME is not set"
     raise UsageError(
         f"{program} needs a Java runtime of version {JAVA_AT_LEAST} or newer: {found}.",
         f"Install a JDK (Debian: apt-get install openjdk-{JAVA_AT_LEAST}-jdk-headless) or set JAVA_HOME.",

@@ -27,7 +27,7 @@ VERSION: Final = "4.4.0"
 LOG4J: Final = "2.25.4"
 """Kafka's jars name the logging facade only; the binding that its distribution adds is named in our pom."""
 
-_WITHOUT_MAVEN: Final = "unpack a distribution and pass --kafka-home DIR"
+_WITHOUT_MAVEN: Final = "unpack an Apache Kafka distribution and pass --kafka-home DIR"
 _VERSION: Final = re.compile(r"\d+\.\d+\.\d+")
 
 
@@ -128,7 +128,7 @@ def distribution_jars(home: Path) -> list[Path]:
     if not any(jar.name.startswith("kafka-clients-") for jar in jars):
         raise UsageError(
             f"{home} is not an unpacked Apache Kafka distribution: there is no libs/kafka-clients-*.jar in it.",
-            "Point to the folder that holds bin, config and libs.",
+            "Name the Kafka folder that contains bin, config and libs.",
         )
     return jars
 

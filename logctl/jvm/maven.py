@@ -99,7 +99,7 @@ def _not_fetched(request: MavenRequest, output: list[str], command: list[str]) -
         return OperationFailed(f"Maven found no {request.title} in its repositories.", by_hand)
     if _NO_NETWORK.search(text):
         return OperationFailed(
-            f"Maven could not fetch {request.title}: its repository was not reached. {text}",
+            f"Maven could not fetch {request.title}: the Maven repository was not reached. {text}",
             f"Check the network and Maven's proxy settings, or {request.alternative}.",
         )
     return OperationFailed(f"Maven could not fetch {request.title}: {text}", by_hand)

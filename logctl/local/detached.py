@@ -88,7 +88,7 @@ class Detached:
         wait_s = max(0.0, deadline - time.monotonic())
         readable, _, _ = select.select([self._pipe], [], [], wait_s)
         if not readable:
-            raise DeadlineExceeded(f"{self._subject} has not started in time", self._late_hint)
+            raise DeadlineExceeded(f"{self._subject} did not start before the timeout", self._late_hint)
         chunk = os.read(self._pipe, 65536)
         if not chunk:
             code = self._process.wait()

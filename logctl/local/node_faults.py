@@ -31,7 +31,7 @@ class NodeFault(NamedTuple):
     def hint(self) -> str:
         if self.full_volume:
             return (
-                "a node stops again while its volume is full, so free up space before you start the node: "
+                "the node would stop again because its volume is full; before you start the node, "
                 f"{FREE_SPACE_HINT}; the node's log is {self.log}"
             )
         return f"start the node; the last error in {self.log} is: {self.last_error}"

@@ -65,9 +65,9 @@ def check_running_nodes(folder: Path, settings: Mapping[str, str]) -> None:
     if is_cluster and any(node.is_running for node in local_nodes.nodes_in(folder)):
         flag = local_nodes.data_flag(folder)
         raise Declined(
-            f"the running nodes of {folder} are of an earlier logctl release, and trust each other without a login; "
-            "a node that starts now would require a login from them",
-            f"restart all nodes together to give them a login: `logctl down{flag}`, then `logctl up{flag}`",
+            f"the running nodes of {folder} were started by an earlier logctl release and do not authenticate to each "
+            "other; a node that starts now would require those nodes to authenticate",
+            f"restart all nodes together to enable authentication: `logctl down{flag}`, then `logctl up{flag}`",
         )
 
 

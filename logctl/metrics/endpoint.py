@@ -140,7 +140,7 @@ class MetricsEndpoint:
         if len(words) != 3 or not words[2].startswith("HTTP/1."):
             return _sentence(400, "this port speaks HTTP/1.1 without TLS")
         if words[0] not in ("GET", "HEAD"):
-            return _sentence(405, "only GET and HEAD are served", "Allow: GET, HEAD\r\n")
+            return _sentence(405, "only GET and HEAD requests are served", "Allow: GET, HEAD\r\n")
         path = words[1].partition("?")[0]
         response = self._get(path, _scrape_timeout_s(headers), gzip=any(map(_accepts_gzip, headers)))
         return response if words[0] == "GET" else response[: response.index(b"\r\n\r\n") + 4]
@@ -151,13 +151,13 @@ class MetricsEndpoint:
                 problem = self._checks[path]()
                 return _sentence(503, problem) if problem else _sentence(200, "ok")
             if path != "/metrics":
-                return _sentence(404, "the paths are /metrics, /health and /ready")
+                return _sentence(404, "this endpoint serves only /metrics, /health and /ready")
             body = self._shared_body(timeout_s)
         except LogctlError as error:
             return _sentence(503, error.message)
         except Exception:
             _log.exception("the metrics endpoint failed to answer %s", path)
-            return _sentence(500, "the request failed; the log of the process has the cause")
+            return _sentence(500, "the request failed; the cause is in the log of the logctl process")
         if gzip:
             return _response(200, _gzipped(body), CONTENT_TYPE, "Content-Encoding: gzip\r\n")
         return _response(200, body, CONTENT_TYPE)

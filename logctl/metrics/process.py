@@ -18,7 +18,7 @@ def process_families() -> list[Family]:
         Family("process_cpu_seconds_total", "counter", "User and system CPU time.").add(time.process_time()),
         Family("process_resident_memory_bytes", "gauge", "Resident memory.").add(resident_bytes),
         Family("process_virtual_memory_bytes", "gauge", "Virtual memory.").add(virtual_bytes),
-        Family("process_start_time_seconds", "gauge", "Start of the process, since 1970.").add(start_seconds),
+        Family("process_start_time_seconds", "gauge", "Process start time, in Unix seconds.").add(start_seconds),
         Family("process_open_fds", "gauge", "Open file descriptors.").add(_open_files()),
         Family("process_max_fds", "gauge", "Limit of open file descriptors.").add(
             None if most_files == resource.RLIM_INFINITY else most_files

@@ -152,7 +152,8 @@ def apply_acls(target: Cluster, plan: AclsPlan, deadline: Deadline) -> None:
         if present.issuperset(plan.to_add) and present.isdisjoint(plan.to_delete):
             break
         if patience.expired:
-            raise OperationFailed("the target does not yet report the changed ACLs", "the mirror tries again")
+            problem = "the mirror changed ACLs on the target cluster, but the target does not list the changes yet"
+            raise OperationFailed(problem, "the mirror tries again")
         backoff.pause(patience)
     writer.write(_entries(_MADE, plan.to_delete, None), deadline)
 
@@ -171,7 +172,7 @@ def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessCont
         hint = f"grant the mirror's user Describe on the {side} cluster"
         if response.error_code == errors.SECURITY_DISABLED:
             hint = f"the {side} has no authorizer; set authorizer.class.name there, or run the mirror without --acls"
-        raise refusal(f"cannot read the ACLs of the {side}", response.error_code, response.error_message, hint)
+        raise refusal(f"cannot read the ACLs of the {side} cluster", response.error_code, response.error_message, hint)
     return {
         AccessControlEntry(
             *(resource.resource_type, resource.resource_name, resource.pattern_type),
@@ -191,7 +192,7 @@ def _groups(source: Cluster, definition: MirrorDefinition, deadline: Deadline) -
         raise error
     for response in gathered.answers.values():
         if response.error_code:
-            raise refusal("cannot list the groups of the source", response.error_code)
+            raise refusal("cannot list the source cluster's groups to copy their ACLs", response.error_code)
     return [group.group_id for response in gathered.answers.values() for group in response.groups]
 
 
@@ -215,7 +216,7 @@ def _delete(target: Cluster, acls: Sequence[AccessControlEntry], deadline: Deadl
 def _refused(verb: str, code: int, message: str | None) -> LogctlError:
     is_denied = code == errors.CLUSTER_AUTHORIZATION_FAILED
     hint = "grant the mirror's user Alter on the target cluster" if is_denied else ""
-    return refusal(f"cannot {verb} ACLs on the target", code, message, hint)
+    return refusal(f"cannot {verb} ACLs on the target cluster", code, message, hint)
 
 
 def _stored(control: MirrorControl, prefix: str) -> set[AccessControlEntry]:

@@ -42,7 +42,7 @@ from logctl.wire.records import NewRecord
 
 STOPPED_KEY: Final = "phase/stopped"
 COMPLETE_KEY: Final = "phase/complete"
-ACCEPTED_ADVICE: Final = "the stop is accepted; copying continues as soon as `logctl mirror run` runs"
+ACCEPTED_ADVICE: Final = "the partition is resumed; copying continues once `logctl mirror run` is running"
 _FENCE_TIMEOUT_MS: Final = 10_000
 _METADATA_LAG_S: Final = 3.0
 _STATE_TOPIC_CONFIGS: Final = {"segment.bytes": str(16 << 20), "segment.ms": "600000", "max.message.bytes": "1048588"}
@@ -165,7 +165,7 @@ class ControlReader:
     def _fetch(self, start: int, deadline: Deadline) -> None:
         def check_cancelled() -> None:
             if deadline.cancelled:
-                raise Cancelled(f"reading topic {self._topic} was stopped")
+                raise Cancelled(f"the read of topic {self._topic} was cancelled")
 
         partition, records = (self._topic, 0), dict(self.control.records)
         consumer = Consumer(self._cluster, [self._topic], ConsumeOptions(stop=END, timeout_s=deadline.left_s))

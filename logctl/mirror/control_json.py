@@ -31,7 +31,7 @@ def decode(value: bytes) -> dict[str, Any]:
     """Call it within `reading`."""
     fields: dict[str, Any] = json.loads(value)
     if fields["version"] > VERSION:
-        raise ValueError(f"it has version {fields['version']}, and this logctl reads version {VERSION}")
+        raise ValueError(f"the record has version {fields['version']}, and this logctl reads version {VERSION}")
     return fields
 
 
@@ -41,7 +41,7 @@ def reading(mirror: str, kind: str) -> Iterator[None]:
     try:
         yield
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
-        reason = f"it lacks the field {error}" if isinstance(error, KeyError) else error
+        reason = f"the record lacks the field {error}" if isinstance(error, KeyError) else error
         raise UnreadableControl(
             f"cannot read the {kind} record of mirror {mirror}: {reason}",
             "use the version of logctl that runs the mirror, or a later one",

@@ -93,7 +93,7 @@ def group_states(
     states: dict[str, str] = {}
     for node, response in gathered.answers.items():
         if response.error_code:
-            failed[node] = refusal(f"groups of broker {node}", response.error_code)
+            failed[node] = refusal(f"cannot list the groups of broker {node}", response.error_code)
         for found in response.groups:
             if found.protocol_type != "share" and is_wanted(found.group_id):
                 states[found.group_id] = found.group_state

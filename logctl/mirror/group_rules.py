@@ -162,20 +162,21 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
     exclude = "or leave the group out with `logctl mirror run --exclude-group`"
     reasons = {
         GroupVerdict.FOREIGN_OFFSET: (
-            "the target has offsets that the mirror did not write",
+            "the target has committed offsets that the mirror did not write",
             "to continue from the source's offsets, delete the group on the target with `logctl group delete`",
         ),
         GroupVerdict.NOT_TRANSLATED: (
-            "the offsets on the source cannot be translated",
-            "`logctl mirror groups` shows them as not_translated; a partition may have stopped, or an earlier mirror "
-            "was deleted; let the group read on, or delete these offsets on the source",
+            "the committed offsets on the source cannot be translated to target offsets",
+            "`logctl mirror groups` shows these offsets as not_translated; copying of a partition may have stopped, "
+            "or an earlier mirror was deleted; let the group consume further, or delete these offsets on the source",
         ),
     }
     problems = []
     for verdict, (reason, advice) in reasons.items():
         if groups := {one.group for one in translations if one.verdict is verdict}:
             subject = f"{named_groups(groups)} {'is' if len(groups) == 1 else 'are'}"
-            problems.append(MirrorProblem("groups", f"{subject} not moved: {reason}", f"{advice}; {exclude}"))
+            problem = f"{subject} not moved to the target: {reason}"
+            problems.append(MirrorProblem("groups", problem, f"{advice}; {exclude}"))
     return problems
 
 

@@ -75,7 +75,8 @@ def status_records(status: InstanceStatus) -> dict[str, bytes]:
     }
     problems = [[text[:_MAX_TEXT] for text in problem] for problem in status.problems[:_MAX_PROBLEMS]]
     if (more := len(status.problems) - _MAX_PROBLEMS) > 0:
-        problems.append(["instance", f"{more} more problems are not listed", "see the log of the instance"])
+        omitted = f"{more} more problems of the mirror are not listed"
+        problems.append(["instance", omitted, "see the log of `logctl mirror run`"])
     seen_ms = min((time_ms for time_ms in times if time_ms >= recent_ms), default=None)
     head = status._asdict() | {"problems": problems, "partitions": len(records), "seen_ms": seen_ms}
     return records | {f"instance/{status.instance}": encode(head)}

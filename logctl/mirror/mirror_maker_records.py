@@ -37,7 +37,7 @@ def checkpoint_record(
 def _string(text: str) -> bytes:
     encoded = text.encode()
     if len(encoded) > _MAX_STRING_BYTES:
-        raise OperationFailed(f"a checkpoint cannot hold a group name or metadata of {len(encoded)} bytes")
+        raise OperationFailed(f"a MirrorMaker checkpoint cannot hold a group name or metadata of {len(encoded)} bytes")
     return struct.pack(">h", len(encoded)) + encoded
 
 

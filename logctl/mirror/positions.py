@@ -46,11 +46,11 @@ def decode_position(topic: str, key: bytes, value: bytes) -> StoredPosition:
     """Raises UnreadableMirrorState."""
     try:
         if value[:1] != bytes([_VERSION]):
-            raise ValueError("its version is unknown")
+            raise ValueError("the record's version is unknown")
         _, *fields, generation, floor, size = _FIXED.unpack_from(value)
         levels, encoded = value[_FIXED.size : _FIXED.size + size], value[_FIXED.size + size :]
         if len(levels) != size:
-            raise ValueError("it is too short")
+            raise ValueError("the record is too short")
         runs = decode_runs(encoded)
         source, target, length = runs[-1] if runs else (0, 0, 0)
         tail = RunTail(encoded, len(runs), source + length, target + length)
@@ -65,7 +65,7 @@ def decode_positions(stored: NewestValues) -> dict[TopicPartition, CopyPosition]
     for key, value in stored.values.items():
         topic, _, number = key.rpartition(b":")
         if not (topic.isascii() and number.isdigit() and len(number) <= 10):
-            raise UnreadableMirrorState(stored.topic, f"the key {key[:300]!r} names no partition")
+            raise UnreadableMirrorState(stored.topic, f"the record key {key[:300]!r} is not TOPIC:PARTITION")
         positions[topic.decode(), int(number)] = decode_position(stored.topic, key, value).position
     return positions
 

@@ -224,9 +224,9 @@ def decode_varints(encoded: bytes) -> list[int]:
             number |= (byte & 0x7F) << shift
             shift += 7
         else:
-            raise ValueError("a number exceeds 64 bits")
+            raise ValueError("a varint exceeds 64 bits")
     if shift:
-        raise ValueError("the last number is incomplete")
+        raise ValueError("the last varint is incomplete")
     return numbers
 
 
@@ -263,7 +263,7 @@ def decode_levels(encoded: bytes) -> tuple[TreeLevel, ...]:
         deleted, expired, written, count = numbers[start : start + 4]
         links = tuple(map(ChunkLink._make, _triples(numbers[start + 4 : start + 4 + 3 * count])))
         if len(links) != count:
-            raise ValueError("links are missing")
+            raise ValueError("the offset map's index is incomplete")
         levels.append(TreeLevel(deleted, expired, written, links))
         start += 4 + 3 * count
     return tuple(levels)

@@ -37,12 +37,12 @@ def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
     if is_never_copied(topic):
         return "an internal topic, whose records are valid on one cluster only"
     if definition.has_prefix and f".{definition.target_alias}." in f".{topic}":
-        return f"the name marks a copy from {definition.target_alias}; copying it back would be a loop"
+        return f"the name marks the topic as a copy from {definition.target_alias}; copying it back would be a loop"
     if topic not in definition.topics:
         if _MIRROR_MAKER_TOPIC.fullmatch(topic):
-            return "heartbeats, checkpoints or state of a mirror; give the exact name with --topic to copy it"
+            return "a topic with a mirror's heartbeats, checkpoints or state; to copy it, give its name with --topic"
         if _SERVICE_TOPIC.fullmatch(topic):
-            return "state of a service; give the exact name with --topic to copy it"
+            return "a topic with the state of a service, such as Kafka Connect; to copy it, give its name with --topic"
     return None
 
 

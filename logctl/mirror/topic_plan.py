@@ -31,8 +31,8 @@ from logctl.mirror.way_back import OppositeMirror, first_positions, opposite_mir
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 
-_HAS_OTHER_RECORDS: Final = "the mirror does not change a topic that has other records"
-_AWAITS_RESUME: Final = "the source topic was created again, and its settings follow after `logctl mirror resume`"
+_HAS_OTHER_RECORDS: Final = "the target topic has records that the mirror did not write, and is left unchanged"
+_AWAITS_RESUME: Final = "the source topic was created again; its settings are copied after `logctl mirror resume`"
 _REFUSED_VALUE: Final = ("INVALID_CONFIG", "POLICY_VIOLATION", "INVALID_REQUEST")
 
 _Validation = Callable[[Mapping[str, Mapping[str, str]]], Mapping[str, LogctlError]]
@@ -167,7 +167,7 @@ class _TopicPlanner:
             if reason := skip_reason(definition, name):
                 plan.skipped[name] = reason
             elif other is not None and (other.has_prefix or definition.has_prefix):
-                plan.skipped[name] = f"a copy from the target, made by mirror {other.name}"
+                plan.skipped[name] = f"mirror {other.name} copied the topic from the target; copying it back would loop"
             elif topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 missing.append(name)
             elif topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
@@ -192,9 +192,10 @@ class _TopicPlanner:
         for name, reason in plan.skipped.items():
             if name in made_by:
                 plan.problems.append(
-                    f"topic {name} is not copied: mirror {made_by[name]} made it with --prefix, and such a mirror has "
-                    "no way back, so records from after its failover stay on the source; --exclude the topic, or "
-                    f"delete mirror {made_by[name]} on the source and copy the whole topic without --prefix"
+                    f"topic {name} is not copied: mirror {made_by[name]} created it with --prefix, and such a mirror "
+                    "cannot be reversed, so records written after that mirror's failover stay on the source; leave "
+                    f"the topic out with --exclude, or delete mirror {made_by[name]} on the source and copy the whole "
+                    "topic without --prefix"
                 )
             elif name in self._definition.topics:
                 plan.problems.append(f"topic {name} is not copied: {reason}")

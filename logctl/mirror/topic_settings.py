@@ -57,12 +57,13 @@ def plan_settings(source: TopicSettings, target: TopicSettings, *, is_new: bool)
             continue
         if name.startswith(_OF_BROKERS):
             if name in source.overrides and not is_equal:
-                plan.left_out[name] = "depends on the brokers of a cluster"
+                plan.left_out[name] = "the right value depends on each cluster's own brokers"
         elif present is None or name in target.read_only:
             if name in source.overrides and not is_equal and name != _TIMESTAMP_DIFFERENCE:
-                plan.left_out[name] = "unknown on the target" if present is None else "read-only on the target"
+                state = "unknown" if present is None else "read-only"
+                plan.left_out[name] = f"the setting is {state} on the target"
         elif name == MAX_BATCH_BYTES and not is_new and _number(present) > _number(value):
-            plan.left_out[name] = f"the target's higher limit of {present} stays"
+            plan.left_out[name] = f"the target topic keeps its higher limit of {present} bytes"
         elif not is_equal or (is_new and name in source.overrides):
             plan.changes[name] = value
     _hold_back(source, target, plan)
@@ -94,13 +95,14 @@ def same_value(first: str, second: str) -> bool:
 def harm_to_copies(source: Mapping[str, str], target: Mapping[str, str]) -> str | None:
     """The setting with which the target would restamp copies, or remove records that the source keeps."""
     if target.get(_TIMESTAMP_TYPE) == "LogAppendTime":
-        return f"{_TIMESTAMP_TYPE}=LogAppendTime would replace the timestamps of the copies"
+        return f"{_TIMESTAMP_TYPE}=LogAppendTime would replace the timestamps of the copied records"
     policies = _words(target.get(_POLICY, ""))
     if _POLICY in source and not policies <= _words(source[_POLICY]):
-        return f"{_POLICY}={target[_POLICY]} would remove records that the source keeps ({source[_POLICY]})"
+        kept = f"records that the source keeps with {_POLICY}={source[_POLICY]}"
+        return f"{_POLICY}={target[_POLICY]} would remove {kept}"
     for name in ("retention.ms", "retention.bytes") if "delete" in policies else ():
         if name in source and name in target and _limit(target[name]) < _limit(source[name]):
-            return f"{name}={target[name]} would delete records that the source keeps ({source[name]})"
+            return f"{name}={target[name]} would delete records that the source keeps with {name}={source[name]}"
     return None
 
 

@@ -22,7 +22,8 @@ def refused(error: LogctlError, right: str, topic: str, side: str = "target") ->
 def name_too_long(topic: str, target_topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
-        f"with the prefix, the name of topic {topic} has {len(target_topic)} characters; the limit is 249",
+        f"with --prefix, topic {topic} would get a name of {len(target_topic)} characters on the target; Kafka's "
+        "limit is 249",
         "leave the topic out with --exclude, and copy it with a mirror that has a shorter --source-alias or no prefix",
     )
 
@@ -46,7 +47,8 @@ def harmful_setting(target_topic: str, harm: str, reason: str) -> PartitionStop:
 def too_few_partitions(target_topic: str, present: int, needed: int) -> PartitionStop:
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
-        f"topic {target_topic} on the target has other records, and only {present} of {needed} partitions",
+        f"topic {target_topic} on the target has records that the mirror did not write, and only {present} of "
+        f"the source topic's {needed} partitions",
         f"delete the topic on the target, or run `logctl topic alter {target_topic} --partitions {needed}` there",
     )
 
@@ -70,8 +72,8 @@ def source_deleted(topic: str, target_topic: str) -> PartitionStop:
 def partitions_await_resume(topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.SOURCE_RECREATED,
-        f"topic {topic} was created again on the source with more partitions, which are added when the earlier "
-        "partitions are resumed",
+        f"topic {topic} was created again on the source with more partitions; the mirror adds the new partitions "
+        "on the target only after you resume copying the existing partitions",
         f"run `logctl mirror resume {topic}`",
     )
 

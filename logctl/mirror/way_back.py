@@ -38,7 +38,8 @@ def opposite_mirrors(
             control = read_control(source, name, deadline)
         except AccessDenied:
             problems.append(
-                f"cannot check mirror {name} on the source for a loop: grant Read on topic {control_topic(name)} there"
+                f"cannot check whether mirror {name} copies in the opposite direction, which would be a loop: "
+                f"grant Read on topic {control_topic(name)} on the source"
             )
             continue
         definition = control.definition
@@ -69,8 +70,8 @@ def find_reversed(
     names = sorted(set(newest_by_topic.values()))
     if len(names) > 1:
         raise UsageError(
-            f"the topics came to the source through several mirrors: {', '.join(names)}",
-            "run one mirror back for each, with its own --mirror NAME and the same --topic patterns",
+            f"cannot choose the mirror to reverse: several mirrors copied the topics to the source: {', '.join(names)}",
+            "reverse each of these mirrors separately, with its own --mirror NAME and the same --topic patterns",
         )
     return names[0] if names else None
 
@@ -125,9 +126,9 @@ def records_left_out(partition: TopicPartition, first: CopyPosition) -> Partitio
         StopCause.RECORDS_LEFT_OUT,
         f"on the source, partition {number} of {topic} has up to {records:,} record{'s' * (records > 1)} within "
         f"offsets {start} to {end - 1} that the target lacks, after a `mirror resume` of an earlier mirror; this "
-        f"mirror starts behind them, at offset {first.source_offset}",
+        f"mirror starts after these records, at offset {first.source_offset}",
         f"for a complete copy, stop the mirror and delete topic {topic} on the target, with any records that only the "
-        f"target has; or run `logctl mirror resume {topic}` to go on without the source's records at these offsets",
+        f"target has; or run `logctl mirror resume {topic}` to continue without the source's records at these offsets",
         first._replace(skipped=records),
     )
 

@@ -32,7 +32,9 @@ Steps: TypeAlias = Generator[Pair | int, Sequence[Mismatch], list[Mismatch]]
 """A rule at work. It yields a number to account for work of its own, in steps."""
 
 TOO_COMPLEX = Mismatch(
-    "SCHEMA_TOO_COMPLEX", "", f"comparing {READER} with {WRITER} takes more than {MAX_STEPS} steps; simplify the schema"
+    "SCHEMA_TOO_COMPLEX",
+    "",
+    f"{READER} and {WRITER} are too complex to check for compatibility (over {MAX_STEPS} steps); simplify the schema",
 )
 
 

@@ -35,7 +35,7 @@ def parse(schema_type: str, text: str, references: Sequence[tuple[str, Schema]] 
     _check_text(text)
     _check_references(schema_type, references)
     schema: Schema = _schema_class(schema_type)(text.removeprefix("\ufeff"), tuple(references))
-    check_size(schema.text, "the canonical text of the schema")
+    check_size(schema.text, "the schema, formatted as a registry stores it,")
     return schema
 
 
@@ -70,9 +70,12 @@ def _check_references(schema_type: str, references: Sequence[tuple[str, Schema]]
     texts: dict[str, str] = {}
     for name, schema in references:
         if schema.schema_type != schema_type:
-            raise InvalidSchema(f"the reference {shortened(name)} has the type {schema.schema_type}, not {schema_type}")
+            raise InvalidSchema(
+                f"the schema reference {shortened(name)} has the type {schema.schema_type}, but the referring schema "
+                f"has the type {schema_type}"
+            )
         if texts.setdefault(name, schema.text) != schema.text:
-            raise InvalidSchema(f"two references have the name {shortened(name)}")
+            raise InvalidSchema(f"two references to different schemas have the name {shortened(name)}")
     size = 0
     for count, (_, schema) in enumerate(all_references(references), 1):
         size += len(schema.text.encode())

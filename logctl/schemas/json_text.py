@@ -38,7 +38,7 @@ def read_json(text: str) -> Any:
         raise _invalid(text, offset, f"the number {shortened(number)} is out of range") from None
     except UnicodeEncodeError as error:
         offset = text.lower().find(ascii(error.object[error.start])[1:-1])
-        raise _invalid(text, offset, "a string has half of a surrogate pair") from None
+        raise _invalid(text, offset, "a JSON string has half of a UTF-16 surrogate pair") from None
     return document
 
 

@@ -75,7 +75,8 @@ def references_by_name(references: Sequence[tuple[str, Any]]) -> dict[str, Any]:
 def check_size(text: str, subject: str = "the schema") -> None:
     size = len(text.encode())
     if size > MAX_TEXT_BYTES:
-        raise InvalidSchema(f"{subject} has {size} bytes, and the limit is {MAX_TEXT_BYTES}; split it with references")
+        advice = "move some types into referenced schemas"
+        raise InvalidSchema(f"{subject} has {size} bytes, and the limit is {MAX_TEXT_BYTES}; {advice}")
 
 
 @contextmanager

@@ -27,7 +27,7 @@ def restrict(context: ssl.SSLContext, suites: Sequence[str]) -> None:
         hint = f"for example {_PREFERRED},TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"
         raise UsageError("ssl.cipher.suites names no suite that is available with ssl.enabled.protocols", hint)
     if has_1_3 and _PREFERRED not in suites:
-        hint = f"add {_PREFERRED}, or set ssl.enabled.protocols=TLSv1.2"
+        hint = f"add {_PREFERRED} to ssl.cipher.suites, or set ssl.enabled.protocols=TLSv1.2"
         raise UsageError(f"ssl.cipher.suites: TLS 1.3 cannot be served without {_PREFERRED}", hint)
     if has_1_2:
         context.set_ciphers(":".join(of_1_2))

@@ -115,7 +115,7 @@ def identity_pem(settings: TlsSettings) -> tuple[bytes, bytes]:
     try:
         key = serialization.load_pem_private_key(pem, password)
     except (TypeError, ValueError):
-        raise UsageError(f"{_where(store)}: its key cannot be loaded", "check ssl.key.password") from None
+        raise UsageError(f"{_where(store)}: the private key cannot be loaded", "check ssl.key.password") from None
     encoding, form = serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8
     return chain, key.private_bytes(encoding, form, serialization.NoEncryption())
 
@@ -150,7 +150,7 @@ def _trust(context: ssl.SSLContext, store: Store | None) -> None:
     try:
         context.load_verify_locations(cadata=pem.decode("ascii"))
     except (ssl.SSLError, UnicodeDecodeError) as error:
-        raise UsageError(f"{_where(store)}: its certificates cannot be read ({_reason(error)})") from None
+        raise UsageError(f"{_where(store)}: the certificates cannot be read ({_reason(error)})") from None
 
 
 # -- who to be ---------------------------------------------------------------------------------------------------------
@@ -194,7 +194,7 @@ def _identify(context: ssl.SSLContext, settings: TlsSettings, identity: _Identit
             context.load_cert_chain(chain_path, key_path, reveal)
     except ssl.SSLError as error:
         hint = "check that the private key matches the certificate and that ssl.key.password is correct"
-        raise UsageError(f"{_where(store)}: its key cannot be loaded ({_reason(error)})", hint) from None
+        raise UsageError(f"{_where(store)}: the private key cannot be loaded ({_reason(error)})", hint) from None
 
 
 _HOW_TO_IDENTIFY: Final = (

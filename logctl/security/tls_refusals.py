@@ -44,9 +44,9 @@ def explain(error: ssl.SSLError, place: str, host: str, *, identified: bool, gre
     if isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError):  # the latter in early releases of Python 3.11
         return hung_up(place)
     if greeting.startswith(b"HTTP"):
-        return Unreachable(f"{place}: speaks HTTP, not TLS", "check the port number")
+        return Unreachable(f"{place}: the server speaks HTTP, not TLS", "check the port number")
     if reason in _OTHER_PROTOCOL:
-        return Unreachable(f"{place}: does not speak TLS", _NO_TLS_HINT)
+        return Unreachable(f"{place}: the server does not speak TLS", _NO_TLS_HINT)
     if "PROTOCOL" in reason or "VERSION" in reason:
         return Unreachable(
             f"{place}: client and broker have no TLS version in common",
@@ -57,7 +57,7 @@ def explain(error: ssl.SSLError, place: str, host: str, *, identified: bool, gre
 
 def hung_up(place: str) -> LogctlError:
     """The broker ended the connection in the middle of the handshake, or at its first bytes."""
-    return Unreachable(f"{place}: closed the connection during the TLS handshake", _NO_TLS_HINT)
+    return Unreachable(f"{place}: the server closed the connection during the TLS handshake", _NO_TLS_HINT)
 
 
 def _untrusted(error: ssl.SSLCertVerificationError, place: str, host: str) -> LogctlError:

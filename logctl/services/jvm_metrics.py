@@ -27,12 +27,12 @@ class JvmMetrics(ServiceMetrics):
         raise NotImplementedError
 
     def obstacle(self) -> str:
-        return "" if self._jvm.is_running else "its JVM has ended"
+        return "" if self._jvm.is_running else "the service's JVM has ended"
 
     def families(self) -> Iterator[Family]:
         jvm = self._jvm
-        yield Family("logctl_service_jvm_up", "gauge", "1 while the JVM's process runs.").add(jvm.is_running)
-        yield Family("logctl_service_jvm_restarts_total", "counter", "Restarts of the JVM.").add(jvm.restarts)
+        yield Family("logctl_service_jvm_up", "gauge", "1 while the service's JVM runs.").add(jvm.is_running)
+        yield Family("logctl_service_jvm_restarts_total", "counter", "Restarts of the service's JVM.").add(jvm.restarts)
 
     def fetch_families(self, deadline: Deadline) -> Iterable[Family]:
         if (url := self._jvm.status_url) is None or not self._jvm.is_running:
@@ -40,8 +40,8 @@ class JvmMetrics(ServiceMetrics):
         with closing(JsonService(self.api_name, [url])) as api:
             response = api.call("GET", self.status_path, deadline)
         if not response.ok:
-            raise OperationFailed(f"{self.api_name} answers {self.status_path} with status {response.status}")
+            raise OperationFailed(f"{self.api_name} answers GET {self.status_path} with HTTP status {response.status}")
         try:
             return list(self.status_families(response.document))
         except (AttributeError, LookupError, TypeError, ValueError):
-            raise OperationFailed(f"{self.api_name} answers {self.status_path} with an unknown document") from None
+            raise OperationFailed(f"{self.api_name} answers GET {self.status_path} in an unknown format") from None

@@ -93,8 +93,11 @@ class _ServiceMonitor:
         metadata = cluster.refresh(Deadline(_CHECK_TIMEOUT_S, whole=lifetime))
         described = self._service.description
         if described.cluster_id not in (None, metadata.cluster_id):
-            return f"{described.bootstrap} is now cluster {metadata.cluster_id}, not cluster {described.cluster_id}"
-        return "" if metadata.brokers else "the cluster lists no broker"
+            return (
+                f"{described.bootstrap} now belongs to cluster {metadata.cluster_id}, not to cluster "
+                f"{described.cluster_id}"
+            )
+        return "" if metadata.brokers else "the cluster's metadata lists no broker"
 
     def fault(self) -> str:
         return "" if (own := self._service.metrics) is None else own.fault()
@@ -116,17 +119,23 @@ class _ServiceMonitor:
             yield from own.families()
             yield from fetched
         described = self._service.description
-        info = Family("logctl_service_info", "gauge", "The service; always 1.", ("kind", "name", "version"))
+        info = Family(
+            "logctl_service_info", "gauge", "Always 1; the labels identify the service.", ("kind", "name", "version")
+        )
         yield info.add(1, described.kind, described.name, __version__)
-        yield Family("logctl_service_ready", "gauge", "1 while /ready has status 200.").add(not self.obstacle())
-        yield Family("logctl_service_problem", "gauge", "1 while `service list` shows a problem.").add(
+        yield Family("logctl_service_ready", "gauge", "1 while the service's /ready returns HTTP 200.").add(
+            not self.obstacle()
+        )
+        yield Family("logctl_service_problem", "gauge", "1 while `logctl service list` shows a problem.").add(
             described.problem is not None
         )
-        yield Family("logctl_service_cluster_reachable", "gauge", "1 while the service's cluster answers.").add(
+        yield Family("logctl_service_cluster_reachable", "gauge", "1 while the service reaches its Kafka cluster.").add(
             None if self._cluster_error is None else not self._cluster_error
         )
         yield Family(
-            "logctl_service_scrape_errors_total", "counter", "Scrapes that lacked series because a request failed."
+            "logctl_service_scrape_errors_total",
+            "counter",
+            "Scrapes that lacked some metrics because the service could not fetch their values.",
         ).add(self._fetch_errors)
         yield from process_families()
 
@@ -137,7 +146,7 @@ class _ServiceMonitor:
         except LogctlError as error:
             self._fetch_errors += 1
             if not self._has_fetch_failed and not self._service.stopping.is_set():
-                self._service.log("metrics", f"Some metrics are absent until they can be read: {error.message}")
+                self._service.log("metrics", f"The service cannot fetch some of its metrics: {error.message}")
             self._has_fetch_failed = True
         else:
             self._has_fetch_failed = False

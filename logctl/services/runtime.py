@@ -121,7 +121,7 @@ class Service:
         with self.new_client() as client:
             metadata = Cluster(client).refresh(self.deadline(_ATTEMPT_S))
         if not metadata.brokers:
-            raise Unreachable("the cluster lists no broker")
+            raise Unreachable("the cluster's metadata lists no broker")
         self._accept_cluster(metadata.cluster_id)
         return metadata
 
@@ -157,7 +157,7 @@ class Service:
         text, advice = problem or (None, None)
         with self._lock:
             if (text, advice) != (self._description.problem, self._description.advice):
-                self.log("problem", f"Problem: {text}; {advice}" if problem else "The problem has ended")
+                self.log("problem", f"Problem: {text}; {advice}" if problem else "The service no longer has a problem")
                 with suppress(OSError):  # a full disk must not end the service
                     self._describe(problem=text, advice=advice)
 

@@ -177,7 +177,7 @@ def query_from(document: Any) -> QueryDefinition:
     """Raises as `relation_from`."""
     query_id = _field(document, "id", str)
     if not (query_id.isascii() and query_id.replace("_", "").isalnum()):
-        raise ValueError("the id has other characters than ASCII letters, digits and underscores")
+        raise ValueError("the query id has characters other than ASCII letters, digits and underscores")
     starts, ids = _field(document, "start_offsets", dict), _field(document, "topic_ids", dict)
     offsets = {topic: tuple(_field(starts, topic, list)) for topic in starts}
     if any(type(offset) is not int or offset < 0 for each in offsets.values() for offset in each):
@@ -202,18 +202,18 @@ def _document(value: bytes) -> Any:
     except ValueError:
         raise ValueError("the record is not JSON") from None
     if (version := _field(document, "version", int)) != RECORD_VERSION:
-        raise ValueError(f"the record has version {version}, and this logctl reads version {RECORD_VERSION}")
+        raise ValueError(f"the record has format version {version}, but this logctl reads version {RECORD_VERSION}")
     return document
 
 
 def _check_name(in_value: str, in_key: str) -> None:
     if in_value != in_key:
-        raise ValueError(f"the record's value defines {in_value}, and its key names {in_key}")
+        raise ValueError(f"the record's value defines {in_value}, but its key names {in_key}")
 
 
 def _field(document: Any, name: str, kind: type[_Value]) -> _Value:
     if not isinstance(document, dict):
-        raise ValueError(f"the field {name!r} is expected in a JSON object")
+        raise ValueError(f"expected a JSON object with the field {name!r}")
     value = document[name]
     if type(value) is not kind:
         raise ValueError(f"the field {name!r} has the wrong type")

@@ -39,7 +39,7 @@ def skip_advice(query_id: str) -> str:
     """How to get past a record with a wrong time."""
     return (
         f"run `logctl query pause {query_id}`, then `logctl query restart {query_id} --from latest`, which drops the "
-        "state and skips the unread records"
+        "query's state and skips the unread records"
     )
 
 

@@ -21,7 +21,7 @@ def plugin_store(settings: Mapping[str, str]) -> StoreUrl | None:
     if not manager:
         return None
     if manager != f"{_PACKAGE}RemoteStorageManager":
-        raise UsageError(f"logctl cannot run the Java class {manager}")
+        raise UsageError(f"logctl cannot run the remote storage manager {manager}, which is a Java class")
     for feature in ("compression", "encryption"):
         if plugin.get(f"{feature}.enabled", "").lower() == "true":
             raise UsageError(f"logctl does not support {_PREFIX}{feature}.enabled=true")
@@ -39,7 +39,7 @@ def plugin_store(settings: Mapping[str, str]) -> StoreUrl | None:
         parameters["endpoint"] = plugin.get("storage.s3.endpoint.url", "")
         parameters["path_style"] = plugin.get("storage.s3.path.style.access.enabled", "").lower()
     else:
-        raise UsageError(f"logctl understands the plugin's settings for a folder and for S3, but not for {backend}")
+        raise UsageError(f"logctl supports the file system and S3 backends of Aiven's plugin, but not {backend}")
     return parse_url(store._replace(parameters={name: text for name, text in parameters.items() if text}).text)
 
 

@@ -43,7 +43,7 @@ class BucketClients:
                 raise UsageError(f"ca_file: {path} holds no certificate", "name a file in PEM format")
         self._account = url.parameters.get("account") or os.environ.get("AZURE_STORAGE_ACCOUNT_NAME")
         if url.scheme == "az" and not self._account:
-            raise UsageError(f"{url.place} lacks the name of the storage account", "add ?account=NAME to the URL")
+            raise UsageError(f"{url.place} lacks the Azure storage account name", "add ?account=NAME to the URL")
         self._built: dict[float, Bucket] = {}
 
     def client(self, timeout_s: float) -> Bucket:

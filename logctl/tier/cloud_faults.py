@@ -16,7 +16,7 @@ _NETWORK: Final = (
     (r"TimedOut|timed out|kind: Timeout", "the request timed out"),
     (r"ConnectionRefused|Connection refused", "the connection was refused"),
     (r"dns error|failed to lookup", "its host name cannot be resolved"),
-    (r"InvalidCertificate", "its certificate is not trusted (name its authority with ca_file=PATH in the URL)"),
+    (r"InvalidCertificate", "its certificate is not trusted (name the CA file with ca_file=PATH in the URL)"),
     (r"InvalidContentType|InvalidMessage", "it does not answer with TLS"),
     (r"Unreachable|No route", "there is no route to its host"),
     (r"error sending request|body error|ConnectionReset|IncompleteMessage", "the connection was lost"),
@@ -57,17 +57,17 @@ class CloudFailure(NamedTuple):
         if self.code == "RequestTimeTooSkewed":
             return StoreFault(f"The clocks of this machine and of {store} differ too much", "Set this machine's clock")
         if self.is_refusal:
-            hint = "Check the credentials, and that they may read, write, list and delete objects"
-            return StoreFault(f"The store {store} refused {action} ({answer})", hint)
+            hint = "Check that the credentials are valid and allow reading, writing, listing and deleting objects"
+            return StoreFault(f"The remote store {store} refused {action} ({answer})", hint)
         if answer:
             hint = "Check the state of the storage service" if self.status >= 500 else "Check the URL and its endpoint"
-            return StoreFault(f"The store {store} answered {action} with {answer}", hint)
+            return StoreFault(f"The remote store {store} answered {action} with {answer}", hint)
         for pattern, reason in _NETWORK:
             if re.search(pattern, self.text):
                 hint = "Check the endpoint, the network and the storage service"
-                return StoreFault(f"The store {store} cannot be reached for {action}: {reason}", hint)
+                return StoreFault(f"The remote store {store} cannot be reached for {action}: {reason}", hint)
         hint = "Check the URL and the credentials"
-        return StoreFault(f"The store {store} cannot be used for {action}: {self._first_line(secrets)}", hint)
+        return StoreFault(f"The remote store {store} cannot be used for {action}: {self._first_line(secrets)}", hint)
 
     def _first_line(self, secrets: Iterable[str]) -> str:
         text = self.text

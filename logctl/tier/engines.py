@@ -67,21 +67,24 @@ def apache_obstacle(settings: Mapping[str, str], version: str, metadata_level: i
         if url and (obstacle := _of_plugin(settings)):
             return obstacle
     elif (scheme := parse_url(url).scheme) not in ("file", "s3"):
-        return TierObstacle(f"logctl cannot set up Apache Kafka for a {scheme}:// store", "keep logctl's engine")
+        return TierObstacle(
+            f"logctl cannot set up Apache Kafka's tiered storage for a {scheme}:// store",
+            "keep running the nodes on logctl's broker engine",
+        )
     elif scheme != "file":
         return TierObstacle(
-            "Apache Kafka needs a plugin for this store, and logctl can fetch a plugin only for a file:// store",
+            "Apache Kafka needs a plugin for an s3:// store, and logctl can fetch a plugin only for a file:// store",
             f"{_OWN_PLUGIN} with a backend for the same bucket and prefix",
         )
     if metadata_level > PLUGIN_METADATA_LEVEL and (is_release or needs_fetched_plugin(settings)):
         return TierObstacle(
-            f"Aiven's plugin from Maven needs Apache Kafka {_RELEASE}, which cannot read this cluster's newer "
-            "metadata.version",
+            f"Aiven's tiered storage plugin from Maven needs Apache Kafka {_RELEASE}, which cannot read this "
+            "cluster's newer metadata.version",
             f"set {PLUGIN_PATH} to a build of the plugin that loads in Apache Kafka 4.4, and run that version",
         )
     if needs_fetched_plugin(settings) and not is_release:
         return TierObstacle(
-            f"Aiven's plugin from Maven needs Apache Kafka {_RELEASE}, not {version}",
+            f"Aiven's tiered storage plugin from Maven needs Apache Kafka {_RELEASE}, not {version}",
             f"choose Apache Kafka {KAFKA_WITH_PLUGIN} with --kafka-version or --kafka-home",
         )
     return None
@@ -104,14 +107,15 @@ def logctl_obstacle(settings: Mapping[str, str]) -> TierObstacle | None:
         return _without_store()
     if settings.get(_METADATA_CLASS, "").strip().rpartition(".")[2] not in ("", "TopicBasedRemoteLogMetadataManager"):
         return TierObstacle(
-            f"{_METADATA_CLASS} keeps the list of remote segments where logctl cannot read it", "keep Apache Kafka"
+            f"logctl cannot read the list of remote segments that the class in {_METADATA_CLASS} stores",
+            "keep Apache Kafka as the engine",
         )
     return _of_plugin(settings) if _is_set(settings, PLUGIN_CLASS) else None
 
 
 def _of_plugin(settings: Mapping[str, str]) -> TierObstacle | None:
     """None if the operator's plugin has logctl's object layout, in the store of remote.log.storage.url if it is set."""
-    remedy = "both engines share a store only through Aiven's plugin, without compression and encryption"
+    remedy = "logctl and Apache Kafka share a store only through Aiven's plugin, without compression and encryption"
     try:
         found = plugin_store(settings)
     except UsageError as error:
@@ -119,7 +123,7 @@ def _of_plugin(settings: Mapping[str, str]) -> TierObstacle | None:
     if found and (url := own_url(settings)) and _place(found) != _place(parse_url(url)):
         return TierObstacle(
             f"rsm.config.* names the store {_place(found)}, but {URL_SETTING} names {_place(parse_url(url))}",
-            "name the same folder, or the same bucket and prefix, in both",
+            "name the same folder, or the same bucket and prefix, in both settings",
         )
     return None
 
@@ -131,7 +135,7 @@ def _place(url: StoreUrl) -> str:
 
 def _without_store() -> TierObstacle:
     return TierObstacle(
-        "the node's settings name no store, or switch tiered storage off",
+        "the node's settings name no remote store, or have tiered storage switched off",
         f"set {URL_SETTING} to the store that holds the records",
     )
 

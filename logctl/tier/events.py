@@ -84,7 +84,7 @@ def decode_event(value: bytes) -> SegmentEvent | None:
     try:
         kind = value[1]
         if value[0] != 1 or kind > _PARTITION_DELETION:
-            raise MalformedMessage("the record has an unknown type")
+            raise MalformedMessage("the remote log metadata record has an unknown type")
         if kind == _PARTITION_DELETION:
             return None
         length, at = (value[3], 4) if value[3] < 0x80 else uvarint(value, 3)
@@ -95,7 +95,7 @@ def decode_event(value: bytes) -> SegmentEvent | None:
             return partition, segment.segment_id, 0, segment
         return partition, value[end : end + 16], value[_behind_bytes(value, end + _OF_UPDATE.size)], None
     except (IndexError, StructError, UnicodeDecodeError):
-        raise MalformedMessage("the record is shorter than its fields") from None
+        raise MalformedMessage("the remote log metadata record is truncated") from None
 
 
 @lru_cache(4096)
@@ -104,7 +104,7 @@ def _partition(encoded: bytes) -> RemotePartition:
     topic = encoded[: -_PARTITION.size].decode("ascii")
     topic_id, number, tags = _PARTITION.unpack(encoded[-_PARTITION.size :])
     if tags or number < 0 or not topic.translate(_PUNCTUATION).isalnum():
-        raise MalformedMessage("the record does not name a partition")
+        raise MalformedMessage("the remote log metadata record has no valid topic partition")
     return RemotePartition(topic, topic_id, number)
 
 
@@ -123,7 +123,7 @@ def _segment(partition: RemotePartition, value: bytes, at: int) -> RemoteSegment
     (size,) = _SIZE.unpack_from(value, end)
     at = _behind_bytes(value, end + _SIZE.size)
     if tags or value[at] or not epochs or size < 0 or not 0 <= start <= last:
-        raise MalformedMessage("the record does not describe a new segment")
+        raise MalformedMessage("the remote log metadata record of a new segment has invalid fields")
     has_aborted = value[at + 2 : at + 5] != _NO_ABORTED
     fields = partition, segment_id, start, last + 1, size, max_timestamp_ms, epochs, has_aborted, broker_id, event_ms
     return tuple.__new__(RemoteSegment, fields)

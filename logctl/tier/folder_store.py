@@ -108,8 +108,8 @@ class FolderStore:
         except OSError as error:
             if isinstance(error, FileNotFoundError) and not os.path.isdir(self._root):
                 hint = (
-                    "Mount its volume, or move the folder back. Do not create an empty folder, unless no segment was "
-                    "uploaded yet"
+                    "Mount the folder's volume, or move the folder back. Create an empty folder only if no segment "
+                    "has been uploaded yet"
                 )
                 raise StoreFault(f"The folder {self._root} of tiered storage does not exist", hint) from None
             if isinstance(error, FileNotFoundError) and key is not None:

@@ -108,7 +108,7 @@ def read_range(store: ObjectStore, key: str, position: int, length: int) -> byte
     """Exactly this range. Raises StoreFault."""
     data = store.get(key, position, length) if length else b""
     if len(data) != length:
-        raise damaged(store, key, f"it ends before position {position + length}")
+        raise damaged(store, key, f"it ends before byte {position + length}")
     return data
 
 
@@ -123,7 +123,7 @@ def manifest_of(store: ObjectStore, segment: RemoteSegment) -> Manifest:
     stored = manifest.segment
     lacks_aborted = segment.has_aborted and stored.has_aborted and IndexKind.TRANSACTION not in manifest.indexes
     if (stored.end_offset, stored.size_bytes) != (segment.end_offset, segment.size_bytes) or lacks_aborted:
-        raise damaged(store, key, "it does not match the segment's record in the metadata topic")
+        raise damaged(store, key, "it does not match the segment's record in the topic __remote_log_metadata")
     return manifest
 
 
@@ -133,8 +133,8 @@ def read_manifest(store: ObjectStore, key: str) -> Manifest:
         document = json.loads(bytes(store.get(key, 0, _MANIFEST_MAX_BYTES)))
         if document["compression"] or document.get("encryption"):
             raise TransformedSegment(
-                f"The segment of {key} in {store.url} was compressed or encrypted by the plugin of Apache Kafka, which "
-                "logctl cannot read",
+                f"logctl cannot read the segment of {key} in {store.url}: Apache Kafka's tiered storage plugin "
+                "compressed or encrypted the segment",
                 "Run this cluster on Apache Kafka",
             )
         manifest = _manifest_in(document)

@@ -11,11 +11,11 @@ from logctl.tier.store import ObjectMissing, ObjectStore, StoreFault
 def probe(store: ObjectStore) -> None:
     """Write, read, list and delete one small object. Raises StoreFault."""
     folder, data = f"logctl-probe-{os.urandom(8).hex()}", os.urandom(32)
-    key, hint = f"{folder}/probe", "Use a store that shows each write and deletion at once"
+    key, hint = f"{folder}/probe", "Use a store with read-after-write consistency"
     store.put(key, [data], len(data))
     try:
         if store.get(key, 1, len(data)) != data[1:] or [one.key for one in store.objects(folder)] != [key]:
-            raise StoreFault(f"The store {store.url} does not return an object as it was written", hint)
+            raise StoreFault(f"The remote store {store.url} did not return or list a new test object correctly", hint)
     except BaseException:
         with suppress(StoreFault):
             store.delete([key])
@@ -23,4 +23,4 @@ def probe(store: ObjectStore) -> None:
     store.delete([key])
     with suppress(ObjectMissing):
         store.size(key)
-        raise StoreFault(f"The store {store.url} still has the object {key} after its deletion", hint)
+        raise StoreFault(f"The remote store {store.url} still has the test object {key} after its deletion", hint)

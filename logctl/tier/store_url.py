@@ -32,7 +32,7 @@ _VALUES: Final = {
     "region": (r"[\w-]+", "a name such as eu-west-1"),
     "path_style": ("true|false", "true or false"),
     "sse": ("AES256|aws:kms|aws:kms:dsse", "AES256, aws:kms or aws:kms:dsse"),
-    "sse_kms_key_id": (r"[\w:/-]+", "the id, alias or ARN of a key"),
+    "sse_kms_key_id": (r"[\w:/-]+", "the id, alias or ARN of a KMS key"),
     "ca_file": ("/.+", "the absolute path of a PEM file"),
     "account": ("[a-z0-9]+", "the name of a storage account, in lower-case letters and digits"),
     "key_prefix": (r"(?!(.*/)?(\.\.?)?/)[\w.=:+@/-]+", "a relative path of letters, digits and . _ - = : + @"),
@@ -71,43 +71,44 @@ def parse_url(text: str) -> StoreUrl:
     parts = _split(text)
     if parts.scheme in ("http", "https"):
         hint = "for a server with the S3 protocol write s3://BUCKET/PREFIX?endpoint=https://HOST:PORT"
-        raise UsageError("an HTTP address does not name a bucket", hint)
+        raise UsageError("the remote store's URL is an HTTP address, which does not name a bucket", hint)
     if parts.scheme == "memory":
-        raise UsageError("a store in memory would lose all uploaded records when the node stops", _FORMS)
+        raise UsageError("a memory:// remote store would lose all uploaded records when the node stops", _FORMS)
     if parts.scheme not in PARAMETERS:
         found = f"the unknown scheme {parts.scheme}:" if "://" in text and parts.scheme else "no scheme"
-        raise UsageError(f"the URL of the store has {found}", _FORMS)
+        raise UsageError(f"the remote store's URL has {found}", _FORMS)
     if parts.scheme != "file" and ("@" in parts.netloc or (":" in parts.netloc and "@" in parts.path)):
         raise _has_credentials(parts.scheme)
     parameters = _parameters(parts)
     try:
         path = unquote(parts.path, errors="strict")
     except UnicodeError:
-        raise UsageError("the path in the URL of the store is not valid UTF-8", "write a percent sign as %25") from None
+        hint = "write a percent sign as %25"
+        raise UsageError("the path in the remote store's URL is not valid UTF-8", hint) from None
     if not path.isprintable():
-        raise UsageError("the path in the URL of the store has a control character", _FORMS)
+        raise UsageError("the path in the remote store's URL has a control character", _FORMS)
     if parts.scheme == "file":
         if parts.netloc not in ("", "localhost") or not path.startswith("/"):
-            raise UsageError("the URL of a folder needs an absolute path", "write file:///PATH, with three slashes")
+            raise UsageError("a file:// URL needs an absolute path", "write file:///PATH, with three slashes")
         return StoreUrl("file", "", path.rstrip("/") or "/", parameters)
     if not _BUCKET.fullmatch(parts.netloc):
         hint = f"write {parts.scheme}://BUCKET/PREFIX, and a server's address as ?endpoint=https://HOST:PORT"
-        raise UsageError("the URL of the store does not begin with the name of a bucket", hint)
+        raise UsageError("the remote store's URL does not begin with the name of a bucket", hint)
     prefix = path.removeprefix("/").removesuffix("/")
     if prefix and {"", ".", ".."} & set(prefix.split("/")):
-        raise UsageError("the prefix in the URL of the store has a part that is empty, '.' or '..'", _FORMS)
+        raise UsageError("the prefix in the remote store's URL has a part that is empty, '.' or '..'", _FORMS)
     return StoreUrl(parts.scheme, parts.netloc, prefix, parameters)
 
 
 def _split(text: str) -> SplitResult:
     if len(text) > _MAX_CHARACTERS:
-        raise UsageError(f"the URL of the store has more than {_MAX_CHARACTERS} characters", _FORMS)
+        raise UsageError(f"the remote store's URL has more than {_MAX_CHARACTERS} characters", _FORMS)
     if "#" in text or not text.isprintable():
-        raise UsageError("the URL of the store has a # or a control character", "write # as %23")
+        raise UsageError("the remote store's URL has a # or a control character", "write # as %23")
     try:
         return urlsplit(text)
     except ValueError:
-        raise UsageError("the URL of the store is malformed", _FORMS) from None
+        raise UsageError("the remote store's URL is malformed", _FORMS) from None
 
 
 def _parameters(parts: SplitResult) -> dict[str, str]:
@@ -118,13 +119,13 @@ def _parameters(parts: SplitResult) -> dict[str, str]:
     for name, value in pairs:
         if name not in known:
             hint = f"the parameters of {parts.scheme}:// are {', '.join(sorted(known))}"
-            raise UsageError(f"the URL of the store has the unknown parameter {name[:40]!r}", hint)
+            raise UsageError(f"the remote store's URL has the unknown parameter {name[:40]!r}", hint)
         if name in found:
-            raise UsageError(f"the URL of the store has the parameter {name} twice", "keep one of the two")
+            raise UsageError(f"the remote store's URL has the parameter {name} twice", "give it once")
         pattern, form = _VALUES[name]
         is_valid = value.isprintable() and re.fullmatch(pattern, value, re.ASCII)
         if not is_valid or (name == "endpoint" and not _is_address(value)):
-            raise UsageError(f"the parameter {name} in the URL of the store must be {form}", "join parameters with &")
+            raise UsageError(f"the parameter {name} in the remote store's URL must be {form}", "join parameters with &")
         found[name] = value
     if "sse_kms_key_id" in found and not found.get("sse", "").startswith("aws:kms"):
         raise UsageError("the parameter sse_kms_key_id has no effect without sse=aws:kms", "add &sse=aws:kms")
@@ -140,5 +141,5 @@ def _is_address(endpoint: str) -> bool:
 
 
 def _has_credentials(scheme: str) -> UsageError:
-    message = "the URL of the store must not contain credentials, because it appears in configs, logs and messages"
+    message = "the remote store's URL must not contain credentials, because it appears in configs, logs and messages"
     return UsageError(message, _CREDENTIAL_HINTS.get(scheme, _FORMS))

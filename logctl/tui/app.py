@@ -398,7 +398,7 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     @property
     def refusal_of_changes(self) -> str:
-        return "a recording cannot be changed" if self.cluster is None else self.cluster.refusal
+        return "a replayed recording is read-only" if self.cluster is None else self.cluster.refusal
 
     def _completions(self, text: str) -> Sequence[Match]:
         name = NameCompletion.of(text, self.store)

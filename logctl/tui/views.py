@@ -20,8 +20,8 @@ class ViewEntry(NamedTuple):
 
 VIEWS: Final[Mapping[str, ViewEntry]] = {
     "overview": ViewEntry("overview", ("ov",), "Health, traffic, lag, brokers, busiest topics and last changes."),
-    "causes": ViewEntry("causes", (), "Causes of faults, with effects and remedies."),
-    "topics": ViewEntry("topics", ("t",), "Topics with sizes, rates, retention, readers and faults."),
+    "causes": ViewEntry("causes", (), "Root causes of cluster faults, with effects and fixes."),
+    "topics": ViewEntry("topics", ("t",), "Topics with sizes, rates, retention, consumer groups and faults."),
     "partitions": ViewEntry(
         "partitions",
         ("p",),
@@ -37,9 +37,9 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "transactions": ViewEntry("transactions", ("tx",), "Transactions, including open and hanging transactions."),
     "compaction": ViewEntry("compaction", ("co",), "Compacted topics with sizes and compaction settings."),
     "tiers": ViewEntry(
-        "tiers", ("tier",), "Tiered topics with local and remote bytes, backlog and errors.", "a topic", {"": "topics"}
+        "tiers", ("tier",), "Tiered topics with local and remote size, upload lag, errors.", "a topic", {"": "topics"}
     ),
-    "groups": ViewEntry("groups", ("g",), "Groups with their lag in records and in time."),
+    "groups": ViewEntry("groups", ("g",), "Consumer groups with their lag in records and in time."),
     "lag": ViewEntry(
         "lag", ("l",), "The partitions that a group reads, with its lag in each.", "group", {"": "groups"}
     ),
@@ -49,7 +49,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "streams": ViewEntry("streams", ("st",), "Kafka Streams applications with instances, lag and internal topics."),
     "subjects": ViewEntry("subjects", ("schemas",), "Subjects of the schema registry with their latest schemas."),
     "versions": ViewEntry(
-        "subject_versions", (), "The versions of a subject, with their differences.", "subject", {"": "subjects"}
+        "subject_versions", (), "The schema versions of a subject, with their differences.", "subject", {"": "subjects"}
     ),
     "connectors": ViewEntry("connectors", ("cn",), "Connectors with their tasks, lag and causes of failures."),
     "connector-settings": ViewEntry(
@@ -59,22 +59,22 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     "mirrors": ViewEntry("mirrors", (), "Mirrors that copy to this cluster, with state, delay and stopped partitions."),
     "mirror-partitions": ViewEntry(
-        "mirror_partitions", (), "The partitions of a mirror, with the causes of stops.", "mirror", {"": "mirrors"}
+        "mirror_partitions", (), "A mirror's partitions, and why any stopped being copied.", "mirror", {"": "mirrors"}
     ),
     "mirror-groups": ViewEntry(
-        "mirror_groups", (), "The groups of a mirror, with their offsets on both clusters.", "mirror", {"": "mirrors"}
+        "mirror_groups", (), "Mirrored groups, with their source and target offsets.", "mirror", {"": "mirrors"}
     ),
     "configs": ViewEntry(
         "configs",
         ("cfg",),
-        "Settings, and where each value comes from.",
+        "Topic, broker or group settings, with each value's source.",
         "TOPIC | broker ID | group NAME",
         {"": "topics", "broker ": "brokers", "group ": "groups"},
     ),
     "acls": ViewEntry("acls", ("a",), "ACLs by principal and resource."),
-    "quotas": ViewEntry("quotas", ("qu", "q"), "Quotas of users, client ids and addresses."),
+    "quotas": ViewEntry("quotas", ("qu", "q"), "Quotas of users, client ids and IP addresses."),
     "users": ViewEntry("users", ("u",), "Users that log in with a password (SCRAM)."),
-    "audit": ViewEntry("audit", ("au",), "Changes made from this machine; they can be undone or resumed."),
+    "audit": ViewEntry("audit", ("au",), "Cluster changes made from this machine, to undo or resume."),
     "playbooks": ViewEntry("playbooks", ("pb",), "Playbooks: plan and run multi-step operations."),
     "jobs": ViewEntry("jobs", ("j",), "Changes started in this dashboard, running or finished."),
     "contexts": ViewEntry("contexts", ("ctx",), "Saved contexts; press enter to switch clusters."),
@@ -85,8 +85,8 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
         "TOPIC[:PARTITION[@OFFSET]]",
         {"": "topics"},
     ),
-    "more": ViewEntry("more", (), "The views without a numbered tab."),
-    "help": ViewEntry("help", ("h", "?"), "The keys of the current view and of every view."),
+    "more": ViewEntry("more", (), "The dashboard views that have no numbered tab."),
+    "help": ViewEntry("help", ("h", "?"), "Keyboard shortcuts of the current view and of all views."),
 }
 """Name of a view -> its module in `screens`, which has a class VIEW."""
 

@@ -82,7 +82,7 @@ OFFSET_METADATA_TOO_LARGE = _final(
 )
 NETWORK_EXCEPTION = _retry(13, "NETWORK_EXCEPTION", "The connection closed before a response arrived")
 COORDINATOR_LOAD_IN_PROGRESS = _retry(
-    14, "COORDINATOR_LOAD_IN_PROGRESS", "The coordinator is still reading its state from the log"
+    14, "COORDINATOR_LOAD_IN_PROGRESS", "The coordinator is still loading its groups or transactions"
 )
 COORDINATOR_NOT_AVAILABLE = _retry(
     15, "COORDINATOR_NOT_AVAILABLE", "No coordinator is available yet for this group or transaction"
@@ -110,13 +110,13 @@ INCONSISTENT_GROUP_PROTOCOL = _final(
     "The member's protocol type or assignors are incompatible with the rest of the group",
 )
 INVALID_GROUP_ID = _final(24, "INVALID_GROUP_ID", "The group id is empty or not allowed")
-UNKNOWN_MEMBER_ID = _final(25, "UNKNOWN_MEMBER_ID", "The coordinator does not know the member id in the request")
+UNKNOWN_MEMBER_ID = _final(25, "UNKNOWN_MEMBER_ID", "The member id in the request is not a member of the group")
 INVALID_SESSION_TIMEOUT = _final(
     26, "INVALID_SESSION_TIMEOUT", "The session timeout is outside the range that the group coordinator allows"
 )
 REBALANCE_IN_PROGRESS = _final(27, "REBALANCE_IN_PROGRESS", "The group is rebalancing; the member must join again")
 INVALID_COMMIT_OFFSET_SIZE = _final(
-    28, "INVALID_COMMIT_OFFSET_SIZE", "The offsets are too large to be written as one batch"
+    28, "INVALID_COMMIT_OFFSET_SIZE", "The offset commit is too large for one record batch"
 )
 TOPIC_AUTHORIZATION_FAILED = _final(
     29, "TOPIC_AUTHORIZATION_FAILED", "The principal is not authorized for this operation on the topic"
@@ -152,7 +152,7 @@ OUT_OF_ORDER_SEQUENCE_NUMBER = _final(
     45, "OUT_OF_ORDER_SEQUENCE_NUMBER", "The batch's sequence number does not follow the producer's previous batch"
 )
 DUPLICATE_SEQUENCE_NUMBER = _final(
-    46, "DUPLICATE_SEQUENCE_NUMBER", "The batch is a duplicate, and too old for the broker to know its offset"
+    46, "DUPLICATE_SEQUENCE_NUMBER", "The record batch is a duplicate, too old for the broker to return its offset"
 )
 INVALID_PRODUCER_EPOCH = _final(
     47, "INVALID_PRODUCER_EPOCH", "The producer's epoch is older than the partition's latest epoch for that producer"
@@ -189,7 +189,7 @@ SASL_AUTHENTICATION_FAILED = _final(58, "SASL_AUTHENTICATION_FAILED", "The SASL 
 UNKNOWN_PRODUCER_ID = _final(
     59,
     "UNKNOWN_PRODUCER_ID",
-    "The partition has no state of this producer id, probably because its records have expired",
+    "The partition has no state for this producer id; the producer's records have probably expired",
 )
 REASSIGNMENT_IN_PROGRESS = _final(60, "REASSIGNMENT_IN_PROGRESS", "The partition is being reassigned already")
 DELEGATION_TOKEN_AUTH_DISABLED = _final(61, "DELEGATION_TOKEN_AUTH_DISABLED", "Delegation tokens are not enabled")
@@ -198,7 +198,9 @@ DELEGATION_TOKEN_OWNER_MISMATCH = _final(
     63, "DELEGATION_TOKEN_OWNER_MISMATCH", "The delegation token belongs to another owner"
 )
 DELEGATION_TOKEN_REQUEST_NOT_ALLOWED = _final(
-    64, "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED", "Delegation token requests need a login other than a delegation token"
+    64,
+    "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED",
+    "Delegation token requests need a login with SASL or a client certificate, not with a token",
 )
 DELEGATION_TOKEN_AUTHORIZATION_FAILED = _final(
     65,
@@ -207,7 +209,7 @@ DELEGATION_TOKEN_AUTHORIZATION_FAILED = _final(
 )
 DELEGATION_TOKEN_EXPIRED = _final(66, "DELEGATION_TOKEN_EXPIRED", "The delegation token has expired")
 INVALID_PRINCIPAL_TYPE = _final(67, "INVALID_PRINCIPAL_TYPE", "The principal type is not supported")
-NON_EMPTY_GROUP = _final(68, "NON_EMPTY_GROUP", "The group has members")
+NON_EMPTY_GROUP = _final(68, "NON_EMPTY_GROUP", "The group still has members")
 GROUP_ID_NOT_FOUND = _final(69, "GROUP_ID_NOT_FOUND", "The group does not exist")
 FETCH_SESSION_ID_NOT_FOUND = _retry(70, "FETCH_SESSION_ID_NOT_FOUND", "The fetch session id is unknown to the broker")
 INVALID_FETCH_SESSION_EPOCH = _retry(
@@ -232,7 +234,7 @@ STALE_BROKER_EPOCH = _final(
 OFFSET_NOT_AVAILABLE = _retry(
     78, "OFFSET_NOT_AVAILABLE", "The leader was only just elected and does not have the requested offset yet"
 )
-MEMBER_ID_REQUIRED = _final(79, "MEMBER_ID_REQUIRED", "The member must join again with the member id it was given")
+MEMBER_ID_REQUIRED = _final(79, "MEMBER_ID_REQUIRED", "The group member must join again with its assigned member id")
 PREFERRED_LEADER_NOT_AVAILABLE = _retry(80, "PREFERRED_LEADER_NOT_AVAILABLE", "The preferred leader is not available")
 GROUP_MAX_SIZE_REACHED = _final(81, "GROUP_MAX_SIZE_REACHED", "The group has reached its maximum number of members")
 FENCED_INSTANCE_ID = _final(
@@ -253,7 +255,7 @@ UNSTABLE_OFFSET_COMMIT = _retry(
     88, "UNSTABLE_OFFSET_COMMIT", "An open transaction has pending offset commits"
 )
 THROTTLING_QUOTA_EXCEEDED = _retry(
-    89, "THROTTLING_QUOTA_EXCEEDED", "The quota is used up; try again after the throttle time"
+    89, "THROTTLING_QUOTA_EXCEEDED", "The client has exceeded a quota; try again after the throttle time"
 )
 PRODUCER_FENCED = _final(
     90, "PRODUCER_FENCED", "Another producer with the same transactional id has replaced this producer"
@@ -262,15 +264,15 @@ RESOURCE_NOT_FOUND = _final(91, "RESOURCE_NOT_FOUND", "The requested resource do
 DUPLICATE_RESOURCE = _final(92, "DUPLICATE_RESOURCE", "The request names the same resource twice")
 UNACCEPTABLE_CREDENTIAL = _final(93, "UNACCEPTABLE_CREDENTIAL", "The new SCRAM credential is not acceptable")
 INCONSISTENT_VOTER_SET = _final(
-    94, "INCONSISTENT_VOTER_SET", "Sender and receiver disagree about the voters of the quorum"
+    94, "INCONSISTENT_VOTER_SET", "The request's sender and receiver have different lists of quorum voters"
 )
 INVALID_UPDATE_VERSION = _final(95, "INVALID_UPDATE_VERSION", "The feature cannot be set to the requested level")
-FEATURE_UPDATE_FAILED = _final(96, "FEATURE_UPDATE_FAILED", "The finalized features could not be changed")
+FEATURE_UPDATE_FAILED = _final(96, "FEATURE_UPDATE_FAILED", "The cluster's feature levels could not be changed")
 PRINCIPAL_DESERIALIZATION_FAILURE = _final(
-    97, "PRINCIPAL_DESERIALIZATION_FAILURE", "The principal sent along by the forwarding broker could not be read"
+    97, "PRINCIPAL_DESERIALIZATION_FAILURE", "The client's principal in a forwarded request could not be read"
 )
 SNAPSHOT_NOT_FOUND = _final(98, "SNAPSHOT_NOT_FOUND", "The requested metadata snapshot does not exist")
-POSITION_OUT_OF_RANGE = _final(99, "POSITION_OUT_OF_RANGE", "The byte position is outside the metadata snapshot")
+POSITION_OUT_OF_RANGE = _final(99, "POSITION_OUT_OF_RANGE", "The requested position is outside the metadata snapshot")
 UNKNOWN_TOPIC_ID = _retry(100, "UNKNOWN_TOPIC_ID", "This node hosts no topic with the requested topic id")
 DUPLICATE_BROKER_REGISTRATION = _final(
     101, "DUPLICATE_BROKER_REGISTRATION", "A live broker with the same broker id is already registered"
@@ -287,7 +289,7 @@ FETCH_SESSION_TOPIC_ID_ERROR = _retry(
 INELIGIBLE_REPLICA = _final(
     107, "INELIGIBLE_REPLICA", "The replica may not join the in-sync set (for example it is fenced or shutting down)"
 )
-NEW_LEADER_ELECTED = _final(108, "NEW_LEADER_ELECTED", "The partition change led to the election of another leader")
+NEW_LEADER_ELECTED = _final(108, "NEW_LEADER_ELECTED", "The ISR change led to the election of a new partition leader")
 OFFSET_MOVED_TO_TIERED_STORAGE = _final(
     109, "OFFSET_MOVED_TO_TIERED_STORAGE", "The requested offset has moved to tiered storage"
 )
@@ -304,12 +306,12 @@ STALE_MEMBER_EPOCH = _final(
 MISMATCHED_ENDPOINT_TYPE = _final(
     114, "MISMATCHED_ENDPOINT_TYPE", "The request was sent to the wrong endpoint type (broker or controller)"
 )
-UNSUPPORTED_ENDPOINT_TYPE = _final(115, "UNSUPPORTED_ENDPOINT_TYPE", "The endpoint type is not supported")
-UNKNOWN_CONTROLLER_ID = _final(116, "UNKNOWN_CONTROLLER_ID", "The controller's id is not known")
+UNSUPPORTED_ENDPOINT_TYPE = _final(115, "UNSUPPORTED_ENDPOINT_TYPE", "The requested endpoint type is not supported")
+UNKNOWN_CONTROLLER_ID = _final(116, "UNKNOWN_CONTROLLER_ID", "No controller with the requested id is known")
 UNKNOWN_SUBSCRIPTION_ID = _final(
     117, "UNKNOWN_SUBSCRIPTION_ID", "The telemetry subscription is not known or has changed"
 )
-TELEMETRY_TOO_LARGE = _final(118, "TELEMETRY_TOO_LARGE", "The telemetry sent is larger than the broker accepts")
+TELEMETRY_TOO_LARGE = _final(118, "TELEMETRY_TOO_LARGE", "The client's telemetry data exceeds the broker's size limit")
 INVALID_REGISTRATION = _final(
     119, "INVALID_REGISTRATION", "The broker's registration is not acceptable to the controller"
 )

@@ -43,7 +43,7 @@ def read_request_header(buffer: Buffer, position: int = 0) -> tuple[RequestHeade
         if length >= 0:
             end = position + length
             if end > len(buffer):
-                raise MalformedMessage("client id is longer than its frame")
+                raise MalformedMessage("the client id runs past the end of the request")
             client_id = str(buffer[position:end], "utf-8")
             position = end
     except (struct.error, UnicodeDecodeError) as problem:
@@ -61,7 +61,7 @@ def _skip_tagged_fields(buffer: Buffer, position: int) -> int:
         length, position = uvarint(buffer, position)
         position += length
         if position > len(buffer):
-            raise MalformedMessage("tagged field of the header is longer than its frame")
+            raise MalformedMessage("a tagged field of the header runs past the end of the message")
     return position
 
 
@@ -105,7 +105,7 @@ def _joined(head: bytes, parts: Sequence[Any]) -> list[Any]:
 def read_response_header(buffer: Buffer, key: int, version: int) -> tuple[int, int]:
     """The correlation id of a response frame (without length) and where the body begins. Raises MalformedMessage."""
     if len(buffer) < 4:
-        raise MalformedMessage("response is shorter than its header")
+        raise MalformedMessage("the response is too short to hold a response header")
     correlation_id: int = LENGTH.unpack_from(buffer, 0)[0]
     position = 4
     if API[key].response_header_is_flexible(version):

@@ -17,5 +17,5 @@ def not_kafka(peer: str, start: bytes) -> Unreachable:
     if start[:3] == b"SSH":
         return Unreachable(f"{peer}: speaks SSH, not the Kafka protocol", "check the port number")
     return Unreachable(
-        f"{peer}: does not speak the Kafka protocol (it began with {start!r})", "check the port number"
+        f"{peer}: does not speak the Kafka protocol (its response began with {start!r})", "check the port number"
     )

@@ -66,5 +66,5 @@ def uuid_from_text(text: str) -> bytes:
     except binascii.Error:
         raw = b""
     if len(raw) != 16:
-        raise ValueError(f"{text!r} is not an identifier: 22 characters of URL-safe base64 were expected")
+        raise ValueError(f"{text!r} is not a Kafka UUID: 22 characters of URL-safe base64 were expected")
     return raw

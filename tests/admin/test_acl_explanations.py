@@ -81,7 +81,7 @@ def test_settings_that_are_not_shown_leave_it_open() -> None:
     hidden = AuthorizerSettings(None, None)
     found = explain([], READ, hidden)
     assert found.allowed is None
-    assert "allow.everyone.if.no.acl.found decides" in found.reason
+    assert "depends on the broker setting allow.everyone.if.no.acl.found" in found.reason
     assert "unless the principal is one of super.users" in explain([rule("deny all *")], READ, hidden).reason
     assert explain([rule("allow all *")], READ, hidden).allowed
 

@@ -40,7 +40,7 @@ def ends_soon() -> Iterator[None]:
 def test_a_broker_that_accepts_and_never_answers_is_not_waited_for(deadline: Deadline) -> None:
     with ScriptedBroker() as silent, Client(parse_addresses(silent.bootstrap)) as client:
         silent.answer("ApiVersions", lambda request, version: SILENCE)
-        with ends_soon(), pytest.raises(Unreachable, match=r"sent nothing.* before it was cancelled"):
+        with ends_soon(), pytest.raises(Unreachable, match=r"sent nothing.* before the operation was cancelled"):
             client.entrance(deadline)
     assert deadline.cancelled
 
@@ -50,7 +50,7 @@ def test_a_request_without_an_answer_is_not_waited_for_and_the_client_goes_on(de
         address = client.entrance(Deadline(10))
         answer = cluster._metadata
         cluster.answer("Metadata", lambda request, version: SILENCE)
-        sentence = "Metadata was sent and not answered before it was cancelled"
+        sentence = "Metadata was sent and not answered before the operation was cancelled"
         with ends_soon(), pytest.raises(DeadlineExceeded, match=sentence):
             client.ask(address, MetadataRequest(topics=[]), deadline)
         cluster.answer("Metadata", answer)

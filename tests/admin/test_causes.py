@@ -95,7 +95,7 @@ def test_a_dead_broker_is_one_cause_with_its_effects():
         "78 partitions under-replicated: topic-00, topic-01, topic-02 and 23 more",
         "3 partitions at min.insync.replicas: topic-00",
         "node 2: the metadata quorum voter is 60 s behind the quorum leader",
-        "could not be checked: open-listeners",
+        "health checks that could not run: open-listeners",
     ]
     assert commands(cause) == ["node start 2 --detach"]
 
@@ -108,7 +108,7 @@ def test_a_remote_broker_has_no_start_remedy():
 def test_a_dead_broker_names_its_full_volume():
     [cause] = causes(WITHOUT_2, local={2: DEAD}, faults={2: NodeFault("the disk is full", "", "node-2.log")})
     assert cause["detail"].startswith("the disk is full; 78 partitions")
-    assert cause["hint"].startswith("a node stops again while its volume is full")
+    assert cause["hint"].startswith("the node would stop again because its volume is full")
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_a_move_that_leaves_too_few_replicas_in_sync_is_the_cause():
     moves = {("big", 0): ReassignmentProgress((2,), (1,))}
     view = SOUND._replace(topics=topic("big", 1, isr=(1,), replicas=(2, 1)), min_isr={"big": 2}, moves=moves)
     [cause] = causes(view)
-    assert (cause["title"], cause["severity"]) == ("A move blocks writes to 1 partition", "critical")
+    assert (cause["title"], cause["severity"]) == ("Reassignment blocks 1 partition", "critical")
     assert commands(cause) == ["reassign cancel big:0"]
 
 
@@ -209,7 +209,7 @@ def test_findings_of_one_check_are_one_cause(parts, kind, title, command):
 
 def test_a_throttle_without_topics_names_its_brokers():
     [cause] = causes(SOUND._replace(throttles=THROTTLES._replace(topics={})))
-    assert cause["detail"].startswith("1.0 MiB/s on broker 1,")
+    assert cause["detail"].startswith("a throttle (1.0 MiB/s) is set on broker 1,")
 
 
 def test_checks_that_are_not_permitted_leave_the_cluster_healthy():
@@ -217,8 +217,9 @@ def test_checks_that_are_not_permitted_leave_the_cluster_healthy():
     unseen = dict.fromkeys(("quorum", "moves", "listeners"), denied)
     view = SOUND._replace(quorum=None, unseen=unseen, silent=dict.fromkeys(BROKERS, denied))
     [cause] = causes(view)
-    assert (verdict(judge(view)), cause["severity"], cause["title"]) == ("healthy", "info", "8 checks not permitted")
-    assert cause["detail"] == "missing: Describe on the cluster, DescribeConfigs on the cluster"
+    assert (verdict(judge(view)), cause["severity"]) == ("healthy", "info")
+    assert cause["title"] == "8 health checks not permitted"
+    assert cause["detail"] == "missing permissions: Describe on the cluster, DescribeConfigs on the cluster"
 
 
 # -- balance -----------------------------------------------------------------------------------------------------------
@@ -232,7 +233,7 @@ def holding(unit, *counts):
 
 def test_uneven_bytes():
     [cause] = causes(holding(MIB, 25, 25, 6))
-    assert cause["detail"] == "broker 1 holds 25.0 MiB, broker 3 6.0 MiB"
+    assert cause["detail"] == "broker 1 holds 25.0 MiB, broker 3 only 6.0 MiB"
     assert commands(cause) == ["reassign execute --balance bytes"]
 
 
@@ -313,7 +314,7 @@ def test_the_forecast_follows_the_newest_rate(steps, rate):
 @pytest.mark.parametrize(("quota", "is_offered"), [(None, True), (GIB, True), (20 * MIB, False)])
 def test_a_quota_comes_first_where_retention_is_too_late_unless_one_is_set(quota, is_offered):
     [cause] = causes(**sampled(*growing(GIB)), retention=RULES, producer_quota=quota and ProducerQuota(quota))
-    late = "retention would free space too late"
+    late = "the disk would fill before retention frees space"
     assert (cause["severity"], cause["detail"].split("; ")[1]) == ("critical", late)
     assert labels(cause)[:-2] == ["slow ALL producers to 11MiB/s"] * is_offered
     assert labels(cause)[-2].endswith("(deletes nothing now)")
@@ -409,7 +410,7 @@ def backlog(word, *, name="fraud", member=MEMBER, age_ms=60_000, start=0, rates=
 
 def test_a_stalled_group_leads_to_its_record():
     [cause] = causes(backlogs=[backlog("stalled")])
-    assert cause["detail"] == "at orders-1 offset 5,078, 1,000 unread (+4/s)"
+    assert cause["detail"] == "at orders-1 offset 5,078, 1,000 records unread (+4/s)"
     assert cause["remedies"][0]["record"] == {"topic": "orders", "partition": 1, "offset": 5078}
     assert commands(cause)[1] == "group reset fraud --topic orders:1 --to-offset 5079 --remove-members"
     assert "a group with members cannot be reset" in cause["hint"]
@@ -433,7 +434,7 @@ def test_a_dead_instance_is_not_taken_for_the_whole_sql_service():
 def test_the_skipped_record_is_the_next_real_record_and_must_be_known():
     [cause] = causes(backlogs=[backlog("stalled", offset=5079)])
     assert (cause["remedies"][0]["record"]["offset"], cause["remedies"][1]["arguments"]["to_offset"]) == (5079, 5080)
-    assert labels(causes(backlogs=[backlog("stalled", offset=None)])[0]) == ["show that record"]
+    assert labels(causes(backlogs=[backlog("stalled", offset=None)])[0]) == ["show the next record"]
 
 
 def test_a_group_name_stays_one_argument():

@@ -125,7 +125,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         with_partition(partition(isr=(1, 2)), min_isr={"orders": 2}),
         "warning",
         "topic orders",
-        "1 of 1 partition with exactly min.insync.replicas in sync: 0",
+        "1 of 1 partition with only as many replicas in sync as min.insync.replicas: 0",
     ),
     (
         "no-preferred-leader",
@@ -188,7 +188,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
     ("missing-brokers", changed(silent={2: Unreachable("mute")}), "warning", "broker 2", "does not answer: mute"),
     ("full-log-dirs", directory(usable_bytes=10), "warning", "broker 2", "the volume of /data is 90% full"),
     ("full-log-dirs", directory(usable_bytes=2), "critical", "broker 2", "the volume of /data is 98% full"),
-    ("full-log-dirs", directory(total_bytes=None), "info", "cluster", "needs Apache Kafka 3.3 or later"),
+    ("full-log-dirs", directory(total_bytes=None), "info", "cluster", "Apache Kafka does so since version 3.3"),
     (
         "offline-log-dirs",
         directory(failure=refusal("/data", errors.KAFKA_STORAGE_ERROR)),
@@ -202,14 +202,14 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(moves={("orders", 1): ReassignmentProgress((4,), (1,))}),
         "warning",
         "partition orders-1",
-        "cannot finish: the cluster does not list target broker 4",
+        "cannot finish: it needs the offline or unknown broker 4",
     ),
     (
         "stuck-moves",
         changed(moves={("orders", 1): ReassignmentProgress((2,), (1,), 70, 40.0)}),
         "warning",
         "partition orders-1",
-        "has made no progress for 40 s, 70 records behind",
+        "has made no progress for 40 s, and is 70 records behind",
     ),
     (
         "stuck-moves",
@@ -237,15 +237,15 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(quorum=QUORUM._replace(voters=tuple(map(replica, (1, 2, 3, 4))))),
         "info",
         "cluster",
-        "4 voters in the metadata quorum: 1 may fail, the same fault tolerance as with 3 voters",
+        "4 voters in the metadata quorum: it tolerates 1 failed voter, as would 3 voters",
     ),
     (
         "quorum-voters",
         changed(quorum=QUORUM._replace(voters=(replica(1), replica(2), LOST), observers=(BACK,))),
         "warning",
         "node 3",
-        "the voter's directory id old is gone: the node now runs with directory id new, "
-        "as after its metadata log directory was formatted again",
+        "the quorum lists the voter with directory id old, but the node now has directory id new; "
+        "its metadata log directory may have been formatted again",
     ),
     (
         "forgotten-throttles",
@@ -287,7 +287,8 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(transactions=(BlockingTransaction(9, None, (BlockedPartition("t", 1, 42, 3),), None, None, -1, True),)),
         "critical",
         "partition t-1",
-        "producer 9 at offset 42 hangs, without a write for an unknown time; 3 records held back in t-1",
+        "producer 9 began at offset 42 hangs (last write at an unknown time); "
+        "read_committed consumers cannot read 3 records in t-1",
     ),
     ("rack-spread", in_racks("aabc"), "warning", "topic orders", "2 partitions in fewer racks than possible: 0, 1"),
     (
@@ -407,7 +408,7 @@ def test_the_worst_comes_first_and_gives_the_verdict() -> None:
 def test_what_could_not_be_seen_is_not_taken_for_healthy(part: str) -> None:
     denied: LogctlError = AccessDenied("CLUSTER_AUTHORIZATION_FAILED: not for you")
     found = judge(changed(unseen={part: denied}, quorum=None))
-    hindered = {one.check for one in found if one.sentence.startswith("the check could not run: CLUSTER_AUTH")}
+    hindered = {one.check for one in found if one.sentence.startswith("the health check could not run: CLUSTER_AUTH")}
     assert hindered == {name for name, check in CHECKS.items() if part in check.needs} | (
         {"controller"} if part == "quorum" else set()
     )
@@ -491,7 +492,7 @@ def test_without_a_controller_the_cluster_is_critical() -> None:
         scripted.answer("DescribeQuorum", quorum(code=errors.LEADER_NOT_AVAILABLE))
         [found] = checked(scripted, "controller", timeout_s=1.0)
     assert (found.severity, found.subject) == (Severity.CRITICAL, "cluster")
-    assert found.sentence.startswith("no controller answers: the quorum of controllers: LEADER_NOT_AVAILABLE")
+    assert found.sentence.startswith("no controller answers: cannot describe the metadata quorum: LEADER_NOT_AVAILABLE")
 
 
 def test_during_an_election_the_quorum_request_is_repeated() -> None:
@@ -544,7 +545,8 @@ def test_a_missing_api_is_reported_and_no_fault() -> None:
     }
     assert verdict(found) == "healthy"
     assert found[0].sentence == (
-        "the check could not run: this cluster does not offer DescribeQuorum (key 55); Apache Kafka does since 2.8"
+        "the health check could not run: this cluster does not offer DescribeQuorum (key 55), "
+        "which was added in Apache Kafka 2.8"
     )
 
 

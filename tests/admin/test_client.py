@@ -110,7 +110,7 @@ def test_every_address_that_was_tried_is_named_with_its_reason() -> None:
     error = refused(f"127.0.0.1:{port},no-such-host.invalid:9092")
     assert isinstance(error, Unreachable)
     assert f"127.0.0.1:{port}: connection refused" in error.message
-    assert "no-such-host.invalid:9092: the name does not resolve" in error.message
+    assert "no-such-host.invalid:9092: the host name does not resolve" in error.message
 
 
 def test_the_next_address_is_tried_when_the_first_does_not_answer() -> None:
@@ -139,7 +139,7 @@ def test_another_protocol_on_the_port_is_recognised(hello: bytes, sentence: str)
 def test_a_server_without_an_answer_fails_at_the_timeout() -> None:
     with silent_port() as port:
         error = refused(f"127.0.0.1:{port}", timeout_s=0.3)
-    assert error.message.endswith("sent nothing within 0.3 s; is it a plaintext Kafka listener?")
+    assert error.message.endswith("sent nothing within 0.3 s; is this a plaintext Kafka listener?")
 
 
 def test_the_time_limit_in_a_message_is_rounded() -> None:

@@ -63,7 +63,11 @@ def test_a_time_or_a_size_may_have_a_unit(name: str, text: str, plain: str) -> N
     [
         ("retention.ms", "10GiB", "retention.ms: '10GiB' is not a duration"),
         ("retention.bytes", "7d", "retention.bytes: '7d' is not a size"),
-        ("log.retention.hours", "90m", "log.retention.hours: '90m' is 1.5, but the setting takes only whole numbers"),
+        (
+            "log.retention.hours",
+            "90m",
+            "log.retention.hours: '90m' is 1.5 in the setting's unit, but must be a whole number",
+        ),
     ],
 )
 def test_a_unit_that_does_not_fit_is_refused(name: str, text: str, sentence: str) -> None:

@@ -108,11 +108,12 @@ def test_a_deleted_offset_is_reported_and_reading_begins_at_the_first(logs: Scri
     logs.partitions[0].add(b"f")
     records, notices = read(logs, partitions=(0,), start=Position(PositionKind.OFFSET, 2))
     assert records == [(0, 5, b"f")]
-    assert notices == ["partition 0 of t begins at 5: offsets 2 to 4 have been deleted"]
+    assert notices == ["partition 0 of t begins at offset 5: offsets 2 to 4 have been deleted"]
 
 
 def test_an_offset_behind_the_end_is_refused_with_where_the_end_is(logs: ScriptedLogs) -> None:
-    with pytest.raises(OperationFailed, match="offset 7 is beyond the end of the log: partition 0 of t at 0"):
+    beyond = "offset 7 is beyond the end of the log: partition 0 of t ends at offset 0"
+    with pytest.raises(OperationFailed, match=beyond):
         read(logs, partitions=(0,), start=Position(PositionKind.OFFSET, 7))
 
 
@@ -235,7 +236,7 @@ def test_records_that_retention_deletes_during_reading_are_reported(logs: Script
         held.batches.clear()
         held.first = held.end = 9
         held.add(b"j")
-        assert next(events) == Notice("partition 0 of t begins at 9: offsets 1 to 8 have been deleted")
+        assert next(events) == Notice("partition 0 of t begins at offset 9: offsets 1 to 8 have been deleted")
         assert next(events).records[0].value == b"j"
 
 

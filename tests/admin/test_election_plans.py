@@ -73,7 +73,7 @@ def test_an_unclean_election_warns_of_lost_records() -> None:
     assert plan.risk is Risk.DESTRUCTIVE
     assert (
         plan.steps[0].sentence
-        == "make any live replica the leader of partition a:3, losing the records that the replica lacks"
+        == "make any live replica the leader of partition a:3, losing the records that the new leader lacks"
     )
     assert "can be lost permanently" in plan.warnings[0]
     assert (plan.changes[0].before, plan.changes[0].after) == ({"has_leader": False}, {"has_leader": True})
@@ -106,11 +106,11 @@ def test_a_file_of_kafka_leader_election_is_read() -> None:
     ("text", "complaint"),
     [
         ("{\n[", "f:2: the text is not JSON"),
-        ("[]", "an object with a list `partitions`"),
+        ("[]", "a JSON object with a list `partitions`"),
         ('{"partitions": [{"partition": 0}]}', r"f, partitions\[0\]: `topic` is missing"),
         ('{"partitions": [{"topic": "a", "partition": true}]}', r"f, partitions\[0\]: `partition`"),
         ('{"partitions": [{"topic": "a", "partition": 0}, {"topic": "a", "partition": 0}]}', "a:0 is listed twice"),
-        ('{"partitions": [7]}', r"f, partitions\[0\]: an object was expected"),
+        ('{"partitions": [7]}', r"f, partitions\[0\]: the entry must be a JSON object with `topic` and `partition`"),
     ],
 )
 def test_an_error_in_a_file_is_reported_with_its_position(text: str, complaint: str) -> None:

@@ -111,7 +111,7 @@ def test_a_disruptive_plan_stops_at_the_first_failure(cluster: Cluster, tmp_path
     _, error = run_plan(fake_resources.painting("a", "b", risk=Risk.DISRUPTIVE), cluster, Journal(tmp_path))
     assert fake_resources.painted["b"] == WHITE
     assert isinstance(error, OperationFailed)
-    assert "the step was not started: paint b red: this disruptive step was skipped because" in error.message
+    assert "the step was not started: paint b red: the step is disruptive, and an earlier step" in error.message
 
 
 def test_a_step_that_is_skipped_after_a_lost_answer_names_that_cause(cluster: Cluster, tmp_path: Path) -> None:
@@ -122,7 +122,7 @@ def test_a_step_that_is_skipped_after_a_lost_answer_names_that_cause(cluster: Cl
     fake_resources.faults["a"] = lost
     _, error = run_plan(fake_resources.painting("a", "b", risk=Risk.DISRUPTIVE), cluster, Journal(tmp_path))
     assert isinstance(error, PartialFailure)
-    assert "an earlier step has an unknown outcome (no controller has responded)" in str(error.failures)
+    assert "an earlier step of the plan has an unknown outcome (no controller has responded)" in str(error.failures)
 
 
 def test_no_step_is_begun_when_no_broker_can_be_reached(cluster: Cluster, tmp_path: Path) -> None:
@@ -157,7 +157,7 @@ def test_when_the_time_is_up_no_further_step_is_begun(cluster: Cluster, tmp_path
     fake_resources.faults["a"] = slow
     journal = Journal(tmp_path)
     plan = fake_resources.painting("a", "b")
-    with pytest.raises(DeadlineExceeded, match="the change timed out after 20 s: 1 of 2 were not done"):
+    with pytest.raises(DeadlineExceeded, match="the change timed out after 20 s: 1 of 2 changes were not made"):
         list(execute(plan, cluster, deadline, run_health_checks, journal.begin(plan, Invocation())))
     assert (fake_resources.painted["b"], state(journal)) == (WHITE, "unknown")
 
@@ -179,7 +179,7 @@ def test_a_changed_cluster_stops_a_plan_before_it_is_journalled(cluster: Cluster
     journal = Journal(tmp_path)
     _, error = run_plan(fake_resources.painting("a", "b"), cluster, journal)
     assert isinstance(error, StalePlan)
-    assert error.message == ("toy b has changed since the plan was made: colour was white and is blue")
+    assert error.message == ("toy b has changed since the plan was made: colour was white and is now blue")
     assert not journal.path.exists()
 
 

@@ -90,10 +90,22 @@ def test_what_is_so_already_is_left_alone() -> None:
 @pytest.mark.parametrize(
     ("operation", "there", "says"),
     [
-        (ChangeFeatures({"group.version": 0}), at(1), "group.version is at level 1, which is above 0"),
-        (ChangeFeatures({"group.version": 2}, LOWER), at(1), "group.version is at level 1, which is below 2"),
+        (
+            ChangeFeatures({"group.version": 0}),
+            at(1),
+            "group.version is at level 1, which is above the requested level 0",
+        ),
+        (
+            ChangeFeatures({"group.version": 2}, LOWER),
+            at(1),
+            "group.version is at level 1, which is below the requested level 2",
+        ),
         (ChangeFeatures({"group.version": 3}), at(1), "the brokers support levels 0 to 2"),
-        (ChangeFeatures({"group.version": 3}), at(1, lowest=None, highest=None), "have no level in common"),
+        (
+            ChangeFeatures({"group.version": 3}),
+            at(1, lowest=None, highest=None),
+            "no level of the feature is supported by all brokers",
+        ),
         (ChangeFeatures({"moon.version": 3}), at(1), "this cluster has no feature moon.version"),
     ],
 )

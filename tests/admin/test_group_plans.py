@@ -104,7 +104,8 @@ def test_where_a_group_has_no_position() -> None:
 
 def test_a_group_with_members_is_refused_or_passed_over() -> None:
     live = group("Stable", members=("desk on 10.0.0.1", "desk on 10.0.0.2"), t_0=20)
-    with pytest.raises(OperationFailed, match=r"g is Stable, and must be empty: desk on 10\.0\.0\.1, desk on 10"):
+    refusal = r"g is Stable, and must be empty; its members: desk on 10\.0\.0\.1, desk on 10"
+    with pytest.raises(OperationFailed, match=refusal):
         reset(ResetTo.LATEST).plan(seen(g=live))
     both = ResetGroups(("g", "h"), ResetTarget(ResetTo.LATEST), (("t", 0),), HELD, skip_live=True)
     plan = both.plan(seen(g=live, h=group(t_0=20)))
@@ -176,7 +177,7 @@ def test_files_are_read() -> None:
         ("t,0,-1\n", "f, line 1: the offset '-1' is not a number"),
         ("t,0,99999999999999999999\n", "f, line 1: the offset"),
         (",0,1\n", "f, line 1: the topic name is empty"),
-        ("t,0,1\nt,0,2\n", "f, line 2: partition 0 of t is named twice"),
+        ("t,0,1\nt,0,2\n", "f, line 2: partition 0 of topic t is named twice"),
     ],
 )
 def test_a_file_that_makes_no_sense_is_refused_by_line(text: str, sentence: str) -> None:
@@ -196,7 +197,7 @@ def test_positions_are_copied() -> None:
     assert moved(only_t.plan(seen(a=group(t_0=20, u_0=3), b=None))) == {"b": {"t-0": 20}}
     live = group("Stable", members=("desk on h",), t_0=20)
     assert CloneOffsets("a", "b").plan(seen(a=live, b=None)).warnings[0].startswith("group a is Stable: ")
-    with pytest.raises(OperationFailed, match="must be empty: desk on h"):
+    with pytest.raises(OperationFailed, match="must be empty; its members: desk on h"):
         CloneOffsets("a", "b").plan(seen(a=group(t_0=1), b=live))
     with pytest.raises(OperationFailed, match="group a has no committed offsets to copy"):
         CloneOffsets("a", "b").plan(seen(a=group(), b=None))

@@ -45,7 +45,7 @@ def steady(
             window(1, (5, 10)),
             LagFacts(True, start=8),
             "warning",
-            "3 records from offset 5 on were deleted before they were read",
+            "the group missed 3 deleted records from offset 5 on",
         ),
         (
             window(1, (50, 10)),
@@ -86,9 +86,9 @@ def steady(
         # backwards
         (window(5, (50, 60), (20, 60)), READ, "rewinding", "the committed offset went back from 50 to 20"),
         (window(5, (50, 60), (20, 60), (60, 60)), READ, "ok", "all records are read"),
-        (window(5, (50, 90), (20, 90), (55, 90), (85, 90)), READ, "ok", "the lag fell from 40 to 5"),
+        (window(5, (50, 90), (20, 90), (55, 90), (85, 90)), READ, "ok", "the lag fell from 40 to 5 records"),
         # a consumer that is no member: offsets are committed, so records are read
-        (window(5, (10, 90), (40, 90), (60, 90), (80, 90)), UNREAD, "ok", "the lag fell from 50 to 10"),
+        (window(5, (10, 90), (40, 90), (60, 90), (80, 90)), UNREAD, "ok", "the lag fell from 50 to 10 records"),
     ],
 )
 def test_a_window_is_judged(looks: list[LagSample], known: LagFacts, word: str | None, reason: str) -> None:
@@ -133,7 +133,8 @@ def test_a_backlog_that_grows_or_stays_is_a_warning() -> None:
 
 def test_what_its_own_rhythm_explains_is_no_backlog() -> None:
     verdict = judge(steady(10, 5.0, commit=100, produce=100, behind=400), READ)
-    assert (verdict.word, verdict.reason) == ("ok", "the lag is no more than what is produced in two commit intervals")
+    reason = "the lag is at most the number of records produced in two commit intervals"
+    assert (verdict.word, verdict.reason) == ("ok", reason)
 
 
 def test_a_group_without_a_backlog_has_no_time_to_catch_up() -> None:
@@ -176,7 +177,7 @@ def test_a_group_is_as_well_as_its_worst_partition() -> None:
     dead = LagVerdict("stopped", "nobody", 0.0, 1.0)
     unknown = LagVerdict(None, "no offset has been committed")
     judged = judge_group([("t-0", fine), ("t-1", dead), ("t-2", dead), ("t-3", slow)], [0, 5, 6, 2])
-    assert (judged.word, judged.reason, judged.commit_rate) == ("stopped", "t-1: nobody (and 1 more)", 11.0)
+    assert (judged.word, judged.reason, judged.commit_rate) == ("stopped", "t-1: nobody (and 1 more partition)", 11.0)
     assert judge_group([("t-0", fine), ("t-1", unknown)], [0, None])[:2] == (None, "t-1: no offset has been committed")
     assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "all records are read")
     assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "the group keeps up")

@@ -192,7 +192,7 @@ def test_a_broker_that_is_gone_costs_its_own_groups_and_no_others() -> None:
         found = lag_of_groups(cluster, GroupSelection(tuple(THREE)), Deadline(10.0))
         assert [(one.group.name, one.total) for one in found.groups] == [("a", 6), ("b", 6)]
         assert list(found.failures) == ["c", "d"]
-        assert str(found.failures["c"]).startswith("group c: its coordinator: ")
+        assert str(found.failures["c"]).startswith("the coordinator of group c: ")
 
 
 def test_a_broker_without_an_answer_does_not_use_up_the_deadline() -> None:

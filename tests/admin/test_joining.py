@@ -110,7 +110,7 @@ def test_it_is_in_when_it_is_listed_and_has_caught_up_whatever_an_earlier_direct
         scripted.answer("DescribeQuorum", answer(observers=((4, 60_000), (4, 100))))
         wait_until_in(Cluster(client), 4, Deadline(5))
         scripted.answer("DescribeQuorum", answer(observers=((4, 60_000),)))
-        with pytest.raises(DeadlineExceeded, match=r"node 4 has not caught up yet after 0\.3 s"):
+        with pytest.raises(DeadlineExceeded, match=r"node 4 has not caught up with the quorum leader after 0\.3 s"):
             wait_until_in(Cluster(client), 4, Deadline(0.3))
         with pytest.raises(DeadlineExceeded, match="node 5 is still fenced"):
             wait_until_in(Cluster(client), 5, Deadline(0.3))

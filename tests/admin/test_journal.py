@@ -72,7 +72,7 @@ def test_ids_are_short_and_sort_by_time(journal: Journal) -> None:
     assert [one.plan_id for one in history.records] == ids
     assert history.find("last").plan_id == ids[-1]
     assert history.find(ids[0].upper()).plan_id == ids[0]
-    with pytest.raises(UsageError, match="the journal has no plan 'zz'"):
+    with pytest.raises(UsageError, match="the audit journal has no plan 'zz'"):
         history.find("zz")
     with pytest.raises(UsageError, match="matches several plan ids"):
         history.find(ids[0][:3])

@@ -157,7 +157,7 @@ def test_another_change_is_not_overwritten_and_both_states_are_reported(world: W
         stale = logctl("audit", verb, plan_id, "-y")
         assert stale.code == 9
         assert "topic old-2" in stale.err
-        assert "configs.retention.ms was (not there) and is 7" in stale.err
+        assert "configs.retention.ms was (not there) and is now 7" in stale.err
     assert world.topics() == {**AFTER, "old-2": {"retention.ms": "7"}}, "nothing was touched, not the others either"
     assert logctl("config", "unset", "--topic", "old-2", "retention.ms").code == 0
     assert logctl("audit", "undo", plan_id, "-y").code == 0

@@ -97,7 +97,7 @@ def test_brokers_that_are_gone_get_nothing() -> None:
 
 def test_too_few_brokers_are_reported_with_the_topic() -> None:
     seen = snapshot(topic("a", partition(0, 1, 2, 3, 4)), topic("b", partition(0, 4)))
-    with pytest.raises(Declined, match=r"brokers for topic a \(4 replicas\): only 3 other brokers") as refused:
+    with pytest.raises(Declined, match=r"brokers for topic a \(4 replicas\): only 3 brokers can") as refused:
         where(seen)
     assert "lower the replication factor" in refused.value.hint
 
@@ -209,7 +209,7 @@ def test_an_observer_takes_the_vote_of_a_node_that_leaves_two_others() -> None:
 def test_a_quorum_that_would_bear_no_further_loss_is_warned_of() -> None:
     seen = _with_quorum(snapshot(votes=True, here=True), (1, 2, 4), _observer(5))
     [warning] = Decommission(4, False, HERE).plan(seen).warnings
-    assert warning.startswith("the quorum needs 2 of 2 voters: no voter may fail")
+    assert warning.startswith("the metadata quorum needs 2 of 2 voters: no voter may fail")
     assert warning.endswith("run `logctl node join --voter --data /data` to add a voter")
 
 

@@ -44,8 +44,8 @@ def test_the_page_lists_every_metric_with_its_labels() -> None:
     [
         ("show --topic-filter *", "is not a regular expression"),
         ("show --group-exclude=", "would match every name"),
-        ("show --topic-exclude [[:digit:]]", "POSIX classes are not supported"),
-        ("show --skip offsets", "'offsets' is not an optional part"),
+        ("show --topic-exclude [[:digit:]]", "POSIX character classes such as [:alpha:] are not supported"),
+        ("show --skip offsets", "'offsets' is not a category of metrics that can be skipped"),
         ("show --skip groups --group-filter a", "cannot be combined"),
         ("show --skip groups --time-lag-fetches 5", "has no effect"),
         ("run --systemd-unit --host 0.0.0.0", "--insecure"),
@@ -72,7 +72,7 @@ def test_a_read_that_ignores_its_deadline_is_abandoned(monkeypatch: pytest.Monke
     pending = reader.start(lambda cluster, deadline: released.wait(), 0.01)
     with pytest.raises(DeadlineExceeded, match="within the time limit"):
         pending.result()
-    with pytest.raises(DeadlineExceeded, match="an earlier request"):
+    with pytest.raises(DeadlineExceeded, match="the exporter's previous request"):
         reader.run(lambda cluster, deadline: 1, 60)
     released.set()
     pending.thread.join()

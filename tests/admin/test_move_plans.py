@@ -100,7 +100,7 @@ def test_only_what_moves_is_cancelled() -> None:
     assert step.arguments == {"partitions": [["a", 1]]}
     assert step.undo is not None
     assert step.undo.arguments == {"partitions": [["a", 1, [1, 3]]]}
-    assert CancelMoves({"a": (0, 1)}).plan(snapshot(MOVING)).notes == ("not being reassigned: a:0",)
+    assert CancelMoves({"a": (0, 1)}).plan(snapshot(MOVING)).notes == ("partitions not being reassigned: a:0",)
     assert CancelMoves({"a": (0,)}).plan(snapshot(MOVING)).steps == ()
     assert CancelMoves().plan(snapshot()).notes == ("no selected partition is being reassigned",)
 
@@ -133,8 +133,8 @@ ONE_RACK = {**snapshot().brokers, 1: ClusterBroker(1, WHERE, "x")}
     [
         ("under-replicated", with_topic_b(1, 3, isr=(1,)), DRAIN, "under-replicated: b:0"),
         ("broker-down", with_topic_b(1, 9, isr=(1,)), DRAIN, "are down: 9"),
-        ("moving", with_state(MOVES, **{"c:0": {}}), DRAIN, "another reassignment is running: c:0"),
-        ("moving", snapshot(MOVING), {"drain": ["3"]}, "another reassignment is running: a:1"),
+        ("moving", with_state(MOVES, **{"c:0": {}}), DRAIN, "another reassignment is running for c:0"),
+        ("moving", snapshot(MOVING), {"drain": ["3"]}, "another reassignment is running for a:1"),
         ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "without broker.rack: 2, 3"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": 2}), {"replication_factor": ["a=1"]}, "min.insync.replicas"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": -1}), {"replication_factor": ["a=1"]}, "user cannot read"),
@@ -194,10 +194,10 @@ def test_an_automatic_throttle_begins_above_what_is_written():
 def test_the_plan_shows_what_is_copied_and_what_brokers_hold():
     seen = with_state(DISKS, sizes={("a", 0): 2 << 20, ("a", 1): 1 << 20})
     assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
-        "drain broker 2: 2 partitions in 2 waves, 1 leader change, about 3.0 s at 1.0 MiB/s",
+        "drain broker 2: 2 partitions in 2 batches, 1 leader change, about 3.0 s at 1.0 MiB/s",
         "copies 3.0 MiB; no plan can copy less than 3.0 MiB",
-        "before: the least even topic is a; brokers differ by 2 replicas and 1 leader",
-        "after: every topic is even",
+        "before the moves: the least evenly spread topic is a; brokers differ by up to 2 replicas and 1 leader",
+        "after the moves: every topic is spread evenly over the brokers",
         "  broker 1: replicas 2 -> 2, leaders 1 -> 1, bytes 3.0 MiB -> 3.0 MiB",
         "  broker 2: replicas 2 -> 0, leaders 1 -> 0, bytes 3.0 MiB -> 0 B",
         "  broker 3: replicas 0 -> 2, leaders 0 -> 1, bytes 0 B -> 3.0 MiB",
@@ -227,7 +227,7 @@ def test_directories_on_one_volume_have_its_room_once():
         (DRAIN | {"pin": ["aa"]}, "topic aa does not exist"),
         (DRAIN | {"allow": ["all"]}, "unknown safety check"),
         (DRAIN | {"throttle": "fast"}, "fast: not a valid rate"),
-        (DRAIN | {"file": "moves.json"}, "cannot be combined with a goal"),
+        (DRAIN | {"file": "moves.json"}, "cannot be combined with options that compute"),
     ],
 )
 def test_a_goal_that_cannot_be_is_refused(arguments, message):
@@ -239,7 +239,7 @@ def test_a_goal_that_cannot_be_is_refused(arguments, message):
 def test_a_file_that_is_out_of_date_is_refused(tmp_path, encoding):
     text = '{"partitions": [\r\n{"topic": "a", "partition": 0, "replicas": [1, 3], "from": [2, 3]}]} \r\n'
     (tmp_path / "moves").write_text(text, encoding=encoding)
-    with pytest.raises(StalePlan, match="a:0 was expected on brokers 2,3, but is on 1,2"):
+    with pytest.raises(StalePlan, match="a:0 was expected on brokers 2,3, but is on brokers 1,2"):
         execute(snapshot(), file=str(tmp_path / "moves"))
 
 
@@ -308,7 +308,7 @@ def test_only_the_same_command_continues_a_plan():
 def test_topic_alter_refuses_fewer_replicas_than_min_isr_and_options_without_effect():
     with pytest.raises(Declined, match=r"fewer replicas than min\.insync\.replicas"):
         planned("topic alter", with_state(MIN_ISR, min_isr={"a": 2}), topic="a", replication_factor=1)
-    with pytest.raises(UsageError, match="apply only to --replication-factor"):
+    with pytest.raises(UsageError, match="apply only with --replication-factor"):
         planned("topic alter", snapshot(), topic="a", partitions=3, throttle="1MiB")
 
 

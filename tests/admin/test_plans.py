@@ -66,7 +66,10 @@ def test_what_exists_in_another_shape_is_accepted_with_a_warning_for_each_differ
     wanted = CreateTopic("a", 3, 1, {"retention.ms": "5", "cleanup.policy": "compact"}, if_not_exists=True)
     plan = wanted.plan(snapshot(topic("a", 2, {"retention.ms": "7", "cleanup.policy": "compact"})))
     assert not plan.steps
-    assert plan.warnings == ("topic a has partitions 2, not 3", "topic a has retention.ms=7, not 5")
+    assert plan.warnings == (
+        "topic a has partitions 2, not the requested 3",
+        "topic a has retention.ms=7, not the requested 5",
+    )
 
 
 @pytest.mark.parametrize(

@@ -88,7 +88,7 @@ def test_a_changed_resource_is_reported_with_both_states() -> None:
     with pytest.raises(StalePlan) as stale:
         remaining(fake_resources.painting("a", "b"), (), seen(a=BLUE, b=None))
     assert stale.value.message == (
-        "toy a has changed since the plan was made: colour was white and is blue; "
+        "toy a has changed since the plan was made: colour was white and is now blue; "
         "toy b has changed since the plan was made: the resource no longer exists"
     )
 
@@ -158,7 +158,7 @@ def test_what_was_made_again_under_the_same_name_is_not_what_the_plan_made() -> 
     recorded = record(plan, {0: "done"}, {A: {**RED, "id": "1"}})
     same: dict[str, Any] = {**RED, "id": "1", "size": 7}
     assert TakeBack(recorded).plan(seen(a=same)).changes == (Change(A, {**RED, "id": "1"}, None),)
-    with pytest.raises(StalePlan, match="toy a has changed since the plan was made: id was 1 and is 2"):
+    with pytest.raises(StalePlan, match="toy a has changed since the plan was made: id was 1 and is now 2"):
         TakeBack(recorded).plan(seen(a={**RED, "id": "2"}))
 
 

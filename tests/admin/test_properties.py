@@ -178,7 +178,7 @@ def test_a_login_is_found_under_java_names_and_librdkafka_names(tmp_path: Path, 
     [
         ("security.protocol=SASL_SSL", "sasl.mechanism is not set"),
         ("security.protocol=SASL_SSL\nsasl.mechanism=NTLM", "does not support NTLM"),
-        ("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER", "OAUTHBEARER needs a source of tokens"),
+        ("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER", "OAUTHBEARER needs a token endpoint"),
         (SASL, "needs a user name"),
         (SASL + "sasl.username=ann", "no password was given for ann"),
         (SASL + f'sasl.jaas.config={JAAS} username="ann" password="canary-2";', "sasl.jaas.config is not a valid JAAS"),
@@ -318,7 +318,9 @@ def test_a_protocol_may_stand_in_front_of_an_address() -> None:
 def test_security_protocol_wins_over_what_stands_in_front_of_the_address() -> None:
     found = parse_properties(["bootstrap.servers=SASL_SSL://a:1", "security.protocol=SSL"])
     assert found.protocol == "SSL"
-    assert found.warnings == ("the address begins with SASL_SSL, but security.protocol=SSL takes precedence",)
+    assert found.warnings == (
+        "the bootstrap address begins with SASL_SSL://, but security.protocol=SSL takes precedence",
+    )
 
 
 @pytest.mark.parametrize("text", ["", ",", "a:", "a:x", "a:0", "a:65536", ":9092", "a:²"])

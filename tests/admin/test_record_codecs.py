@@ -101,7 +101,7 @@ def test_avro_is_printed_so_that_the_same_bytes_are_written_again(schema, stored
         (MONEY, "0.001", "$.v: expected a decimal with at most 2 digits after the point"),
         (MONEY, "1e999999999", "$.v: expected a decimal with at most 28 digits before the point"),
         (MILLIS, '"2026-01-31T12:00:00"', "$.v: expected a timestamp-millis like"),
-        (MILLIS, '"2026-01-31T12:00:00.0000001Z"', "is more precise than timestamp-millis"),
+        (MILLIS, '"2026-01-31T12:00:00.0000001Z"', "is more precise than the type timestamp-millis allows"),
         (["null", record("R", name="string")], '{"nam":"x"}', '$.v.nam: the schema has no field "nam"; did you mean'),
         ({"type": "array", "items": record("R", n="int")}, '[{"n":1},{}]', "$.v[1].n: the field is missing"),
         (["null", "int"], '"x"', '$.v: "x" fits no branch of the union [null, int]'),
@@ -132,8 +132,8 @@ def doubling(levels):
 @pytest.mark.parametrize(
     ("schema", "payload", "message"),
     [
-        ({"type": "array", "items": "null"}, zigzag(2**60) + b"\0", "expands to too many values"),
-        (doubling(40), b"", "expands to too many values"),
+        ({"type": "array", "items": "null"}, zigzag(2**60) + b"\0", "expands to more values than"),
+        (doubling(40), b"", "expands to more values than"),
         ("string", zigzag(2**60), "the data ends too early"),
         (LIST, b"\2" * 100_000, "nested more than 100 levels deep"),
         (MONEY, zigzag(9999) + b"\1" * 9999, "more than 30 digits"),
@@ -197,7 +197,7 @@ def test_protobuf_comes_back_as_it_was_given(protobuf):
         ('{"blob":"a!b"}', "$.blob: expected bytes as a base64 string"),
         ('{"at":"today"}', "$.at: expected a Timestamp like"),
         ('{"free":{"id":9007199254740993}}', "$.free.id: a floating-point number of 64 bits would round"),
-        ('{"extra":{"@type":"x/shop.None"}}', '$.extra["@type"]: expected the URL of a message'),
+        ('{"extra":{"@type":"x/shop.None"}}', '$.extra["@type"]: expected the type URL of a message'),
         ('{"colours":["RED","BLU"]}', '$.colours[1]: the schema has no symbol "BLU"'),
     ],
 )
@@ -249,7 +249,7 @@ def test_json_keeps_its_digits_and_names_the_field():
 
 def test_a_pattern_with_exponential_time_is_stopped(monkeypatch):
     monkeypatch.setattr(json_codec, "CPU_LIMIT_S", 0.1)
-    with pytest.raises(ValueError, match="the validation was stopped"):
+    with pytest.raises(ValueError, match="the JSON Schema validation was stopped"):
         encode(json_schema({"pattern": "^(a+)+$"}), f'"{"a" * 80}!"')
 
 

@@ -53,7 +53,7 @@ def test_without_filters_there_is_nothing_to_ask() -> None:
         (Filters(key_regex="("), r"--key-regex: '\(' is not a regular expression"),
         (Filters(value_regex="["), r"--value-regex: '\[' is not a regular expression"),
         (Filters(headers=("=x",)), "a header filter has the form name"),
-        (Filters(inverted=True), "there is no filter to invert"),
+        (Filters(inverted=True), "--invert needs a record filter"),
     ],
 )
 def test_what_cannot_be_a_filter_is_refused(filters: Filters, sentence: str) -> None:

@@ -107,4 +107,4 @@ def test_an_end_without_records_is_an_answer() -> None:
 def test_a_damaged_batch_is_reported_by_partition_and_offset(damage: Callable[[bytes], bytes]) -> None:
     with leader(lambda partition, limit: fetched(partition, damage(batch(10)))) as (cluster, _):
         seen = glance(cluster, {("t", 0): Span(10, 11)}, Deadline(10.0))
-    assert str(seen.failures["t", 0]).startswith("partition 0 of t, offset 10: cannot be read: ")
+    assert str(seen.failures["t", 0]).startswith("partition 0 of t cannot be read at offset 10: ")

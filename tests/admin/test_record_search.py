@@ -120,5 +120,5 @@ def test_a_value_without_the_place_stays_as_it_is() -> None:
 
 
 def test_a_rule_that_names_no_part_is_refused() -> None:
-    with pytest.raises(UsageError, match="masking rule 'card': 'card' is not a part of a record"):
+    with pytest.raises(UsageError, match="masking rule 'card': 'card' does not name a record field"):
         parse_masks(["card"], PayloadDecoder().exact)

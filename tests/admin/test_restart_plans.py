@@ -65,7 +65,7 @@ def test_partitions_are_blocked_that_have_no_other_replica_or_too_few() -> None:
 
 def test_a_topic_whose_settings_cannot_be_read_may_be_blocked() -> None:
     assert blocked_by(1, {"a": topic("a", (1, 2, 3))}, {"a": UNREADABLE}) == [
-        "1 partition of a may refuse writes (this user cannot read their min.insync.replicas)"
+        "1 partition of a may refuse writes (this user cannot read the topics' min.insync.replicas)"
     ]
 
 
@@ -106,7 +106,8 @@ def test_a_restart_of_the_only_voter_has_a_warning() -> None:
     facts = RollingFacts(1, {}, voters=frozenset({1}), members=frozenset({1, 2}))
     assert facts.warnings({2: True}, {}, blocking=False) == ()
     assert facts.warnings({1: True}, {}, blocking=False) == (
-        "the metadata quorum has 1 voter: while a voter restarts, no leader is elected and no topic can be changed",
+        "the metadata quorum has 1 voter: while a voter restarts, no partition leader is elected and no topic can be "
+        "changed",
     )
 
 
@@ -148,7 +149,7 @@ def test_a_demoted_broker_becomes_the_last_choice_of_what_it_led() -> None:
     [move, elect] = plan.steps
     assert move.arguments == {"partitions": [["a", 0, [2, 3, 1]], ["b", 0, [3, 2, 1]]]}
     assert elect.arguments["partitions"] == [["a", 0], ["b", 0]]
-    assert plan.warnings == ("the broker stays the leader of 1 partition without another in-sync replica",)
+    assert plan.warnings == ("broker 1 stays the leader of 1 partition, because no other replica is in sync",)
     assert "leads no partition" in DemoteNode(3).plan(snapshot(topic("a", (1, 3)))).notes[0]
 
 

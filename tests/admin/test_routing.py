@@ -118,7 +118,7 @@ def test_what_was_accepted_and_is_not_seen_is_still_under_way() -> None:
     with ScriptedCluster() as scripted, connected(scripted) as cluster:
         result = CreatableTopicResult(name="t")
         scripted.answer("CreateTopics", lambda request, version: CreateTopicsResponse(topics=[result]))
-        with pytest.raises(DeadlineExceeded, match="accepted, but not verified") as caught:
+        with pytest.raises(DeadlineExceeded, match="accepted, but its result is not visible") as caught:
             run(cluster, CreateTopic("t"), timeout_s=0.5)
     assert "logctl topic describe" in caught.value.hint
 

@@ -73,7 +73,8 @@ def test_a_refusal_explains_a_withheld_login():
     save_context({"connect.url": "http://own:8083", "connect.basic.auth.user.info": "ann:pw"})
     with scripted_http(lambda _: (401, b"<html>")) as other, pytest.raises(AccessDenied) as refusal:
         get(CONNECT, connect=other.url)
-    assert "the login of context prod is only sent to the URLs of its connect.url" in refusal.value.hint
+    withheld = "the login from context prod was not sent, because the URL is not in the connect.url set there"
+    assert withheld in refusal.value.hint
 
 
 def test_a_client_certificate_goes_only_to_the_contexts_urls(tmp_path):

@@ -70,7 +70,7 @@ def test_fixed_voters_take_brokers_only() -> None:
     assert (fixed.settings(), fixed.roles_of(host(0))) == ({"controller.quorum.voters": "1@a:1"}, ("broker",))
     with pytest.raises(OperationFailed, match="k2 cannot have the role controller"):
         fixed.check_roles(host(2), BOTH)
-    with pytest.raises(OperationFailed, match="node 1 is a voter"):
+    with pytest.raises(OperationFailed, match="node 1 is a quorum voter"):
         fixed.check_roles(host(1), ("broker",))
 
 

@@ -91,7 +91,7 @@ WRONG = {
     ),
     "setting with a list": (
         "owner: a\ntopics:\n- name: x\n  configs:\n    cleanup.policy: [compact]\n",
-        r"configs.cleanup.policy: a setting must be a scalar",
+        r"configs.cleanup.policy: a setting must have a single value",
     ),
     "setting twice": (
         "owner: a\ntopics:\n- name: x\n  configs:\n    a: 1\n    a: 2\n",

@@ -101,7 +101,7 @@ def test_undeclared_things_are_reported_and_kept() -> None:
     assert not plan.steps
     assert plan.warnings == (
         "setting segment.ms=9 of topic a-1 is not declared; --delete would remove it",
-        "topic a-3, which is in the scope of a, is not declared; --delete would remove it",
+        "topic a-3, which is in the scope of owner a, is not declared; --delete would remove it",
     )
 
 
@@ -196,10 +196,10 @@ def test_undeclared_access_is_reported_by_kind() -> None:
     assert not plan.steps
     assert [warning.split(";")[0] for warning in plan.warnings] == [
         "SCRAM-SHA-512 of user a-app is not declared",
-        "user a-old, which is in the scope of a, is not declared",
-        "ACL allow User:a-app write on topic a-1, which is in the scope of a, is not declared",
+        "user a-old, which is in the scope of owner a, is not declared",
+        "ACL allow User:a-app write on topic a-1, which is in the scope of owner a, is not declared",
         "request_percentage of quota user=a-app is not declared",
-        "quota user=a-old, which is in the scope of a, is not declared",
+        "quota user=a-old, which is in the scope of owner a, is not declared",
     ]
 
 

@@ -84,14 +84,15 @@ def test_a_store_that_is_away_is_one_cause_for_all_topics():
 
 def test_an_upload_without_an_end_is_stalled():
     [cause] = tier_causes(waiting_since_ms=NOW_MS - 600_000, backlog_bytes=GIB, backlog_segments=1)
-    assert (cause["kind"], cause["title"], cause["severity"]) == ("tier-behind", "Uploads are stalled", "warning")
+    assert (cause["kind"], cause["severity"]) == ("tier-behind", "warning")
+    assert cause["title"] == "Remote storage uploads are stalled"
 
 
 @pytest.mark.parametrize(("tiered_end", "severity"), [(80, "info"), (50, "warning")])
 def test_a_backlog_is_a_warning_once_it_holds_local_retention_back(tiered_end, severity):
     backlog = {"backlog_bytes": 9 * GIB, "backlog_segments": 9, "tiered_end_offset": tiered_end}
     [cause] = tier_causes(waiting_since_ms=NOW_MS, **backlog)
-    assert (cause["title"], cause["severity"]) == ("Uploads are far behind", severity)
+    assert (cause["title"], cause["severity"]) == ("Remote storage uploads lag", severity)
     assert tier_causes(**backlog) == []  # no upload is due, as with a copy lag
 
 

@@ -90,7 +90,7 @@ def test_partitions_are_named_by_topic_and_number() -> None:
     assert parse_places(["a", "b:0,2", "b:1", "a:7"]) == {"a": None, "b": (0, 2, 1)}
     assert parse_place("a:3") == ("a", 3)
     for text in ("a:", "a:x", "a:1,,2", "a:-1"):
-        with pytest.raises(UsageError, match="does not name partitions"):
+        with pytest.raises(UsageError, match="has an invalid partition number"):
             parse_places([text])
     for text in ("a", "a:1,2"):
         with pytest.raises(UsageError, match="does not name one partition"):

@@ -241,7 +241,7 @@ def test_a_queued_batch_does_not_expire_while_the_caller_does_other_work(cluster
 
 def test_a_cluster_without_epoch_bumps_is_refused(cluster, start):
     cluster.cluster.brokers[1].versions["InitProducerId"] = (0, 2)
-    with pytest.raises(NotOffered, match=r"since 2\.5"):
+    with pytest.raises(NotOffered, match=r"added in Apache Kafka 2\.5"):
         start()
 
 
@@ -263,7 +263,7 @@ def test_the_command_reports_an_abort_that_was_not_confirmed(cluster):
     cluster.faults.update(Produce=[errors.TOPIC_AUTHORIZATION_FAILED], EndTxn=[errors.UNKNOWN_SERVER_ERROR])
     done = produce_command(cluster)
     assert done.code == 8
-    assert "the abort was not confirmed" in done.err
+    assert "the transaction's abort was not confirmed" in done.err
     assert "`logctl txn terminate pay`" in done.err
 
 

@@ -118,7 +118,7 @@ def test_an_open_transaction_is_terminated_and_its_timeout_stays() -> None:
     [step], [change] = plan.steps, plan.changes
     assert (step.action, plan.risk) == ("transaction.terminate", Risk.DESTRUCTIVE)
     assert step.arguments == {"transactional_id": "pay", "timeout_ms": 60_000}
-    assert "fence its producer (7, epoch 3) and abort its writes to 2 partitions" in step.sentence
+    assert "fence producer 7 (epoch 3) and abort its writes to 2 partitions" in step.sentence
     assert change.after == {"open": False, "transaction": None}
 
 
@@ -135,7 +135,7 @@ def test_a_transaction_whose_commit_is_decided_is_not_terminated() -> None:
 
 
 def test_an_unknown_transactional_id_is_refused() -> None:
-    with pytest.raises(OperationFailed, match="no coordinator knows the transactional id pay"):
+    with pytest.raises(OperationFailed, match="the transactional id pay was not found on any coordinator"):
         TERMINATE.plan(seen(TERMINATE.resource, None))
 
 

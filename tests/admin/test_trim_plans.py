@@ -28,7 +28,7 @@ def test_a_trim_reports_deleted_records_and_estimated_bytes() -> None:
     [step] = plan.steps
     assert (
         step.sentence
-        == "delete 30 records of topic a, about 450 bytes: partition 0 before offset 30, 1 before offset 10"
+        == "delete 30 records of topic a, about 450 bytes: partition 0 before offset 30, partition 1 before offset 10"
     )
     assert (step.risk, step.undo) == (Risk.DESTRUCTIVE, None)
     assert step.arguments == {"cuts": [["a", 0, 30], ["a", 1, 10]]}
@@ -81,11 +81,11 @@ def test_a_file_of_kafka_delete_records_is_read() -> None:
     ("text", "complaint"),
     [
         ("", "f: the file is empty"),
-        ('{"partitions": {}}', "an object with a list `partitions`"),
+        ('{"partitions": {}}', "a JSON object with a list `partitions`"),
         ('{"partitions": [], "version": 2}', "version 2 is not supported"),
         ('{"partitions": [{"topic": "a", "partition": 0}]}', r"f, partitions\[0\]: `offset` is missing"),
         ('{"partitions": [{"topic": 1, "partition": 0, "offset": 0}]}', r"`topic` is missing or is not a string"),
-        ('{"partitions": [{"topic": "a", "partition": 0, "offset": -2}]}', "not a number of -1 or more"),
+        ('{"partitions": [{"topic": "a", "partition": 0, "offset": -2}]}', "must be an integer >= -1"),
         (
             json.dumps({"partitions": [{"topic": "a", "partition": 0, "offset": offset} for offset in (1, 2)]}),
             "a:0 is listed twice",

@@ -74,7 +74,9 @@ def test_an_observer_becomes_a_voter_and_undo_reverses_it() -> None:
     assert step.arguments == {"node_id": 4, "directory_id": directory(4), "listeners": [HERE]}
     assert step.undo is not None
     assert (step.undo.action, step.undo.arguments) == ("voter.remove", step.arguments)
-    assert plan.warnings == ("the quorum needs 3 of 4 voters: 1 may fail, the same as with a quorum of 3",)
+    assert plan.warnings == (
+        "the metadata quorum needs 3 of 4 voters: 1 voter may fail, the same as in a quorum of 3 voters",
+    )
 
 
 def test_what_has_a_vote_already_is_left_alone() -> None:
@@ -111,7 +113,7 @@ def test_the_controller_listener_is_required_and_an_address() -> None:
     for wrong in ("10.0.0.4:9093", "CONTROLLER://:9093", "CONTROLLER://a:0", "CONTROLLER://a:b"):
         with pytest.raises(UsageError, match="is not in the form NAME://HOST:PORT"):
             AddVoter(4, (wrong,)).check()
-    with pytest.raises(UsageError, match="is not an identifier"):
+    with pytest.raises(UsageError, match="is not a Kafka UUID"):
         AddVoter(4, (HERE,), "short").check()
 
 
@@ -122,7 +124,9 @@ def test_a_vote_is_taken_away_and_can_be_given_back() -> None:
     assert (step.risk, step.undo and step.undo.action) == (Risk.DISRUPTIVE, "voter.add")
     assert step.undo is not None
     assert step.undo.arguments["listeners"] == [HERE]
-    assert plan.warnings == ("the quorum needs 2 of 2 voters: no voter may fail, the same as with a quorum of 1",)
+    assert plan.warnings == (
+        "the metadata quorum needs 2 of 2 voters: no voter may fail, the same as in a quorum of 1 voter",
+    )
 
 
 def test_one_that_is_gone_may_always_lose_its_vote() -> None:
@@ -132,7 +136,7 @@ def test_one_that_is_gone_may_always_lose_its_vote() -> None:
 def test_a_vote_stays_where_the_rest_would_have_no_majority() -> None:
     with pytest.raises(Declined, match="needs 2 of 2 voters alive and has 1; down or lagging: 3") as refused:
         RemoveVoter(2).plan(snapshot(one(1), one(2), one(3, alive=False)))
-    assert refused.value.hint == "start node 3 first, or remove that voter instead"
+    assert refused.value.hint == "first start the down or lagging voters (3), or remove one of those voters instead"
     with pytest.raises(Declined, match="is the only voter"):
         RemoveVoter(1).plan(snapshot(one(1)))
     with pytest.raises(OperationFailed, match="has no leader"):

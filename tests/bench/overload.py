@@ -100,7 +100,7 @@ class Cluster:
         return self.ask(MetadataRequest(topics=[MetadataRequestTopic(name=TOPIC)]), 12).topics[0].partitions
 
     def controller(self) -> int:
-        elected = re.findall(r"Node (\d+) leads epoch (\d+)", self.logs())
+        elected = re.findall(r"Node (\d+) leads quorum epoch (\d+)", self.logs())
         return int(max(elected, key=lambda found: int(found[1]))[0])
 
     def create_topic(self) -> None:
@@ -136,7 +136,7 @@ class Cluster:
     def report_calm(self) -> None:
         logs = self.logs()
         print(verdict("running brokers that were fenced:", logs.count("has sent no heartbeat for"), 0))
-        print(f"controller elections: {len(re.findall(r'Node [0-9]+ leads epoch', logs))}")
+        print(f"controller elections: {len(re.findall(r'Node [0-9]+ leads quorum epoch', logs))}")
         print(f"followers removed from an in-sync set: {len(re.findall(r': follower [0-9, ]+ has', logs))}")
 
     def cpu_s(self) -> float:

@@ -80,7 +80,7 @@ def test_the_older_request_replaces_the_whole_set(node: Assembled, version: int)
         ("1", "listeners", "PLAINTEXT://:1", "listeners can be changed in the settings file only, with a restart"),
         ("", "cordoned.log.dirs", "/x", "cordoned.log.dirs must be set on one broker at a time; name the broker"),
         ("1", "ssl.keystore.type", "PEM", "set for one listener at a time: listener.name.NAME.ssl.keystore.type"),
-        ("7", "message.max.bytes", "5", "This is broker 1; send the change to broker 7"),
+        ("7", "message.max.bytes", "5", "The config change for broker 7 was sent to broker 1; send it to broker 7"),
         ("x", "message.max.bytes", "5", "A broker must be named by its id, not by 'x'"),
     ],
 )

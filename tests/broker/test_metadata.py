@@ -117,7 +117,7 @@ def test_asking_for_a_topic_creates_it(tmp_path: Path, version: int) -> None:
     assert topic.error_code == errors.NONE
     assert len(topic.partitions) == 4
     assert node.broker.replicas.get("orders", 3) is not None
-    assert node.said("topic") == ["Created orders with 4 partitions on this node"]
+    assert node.said("topic") == ["Created topic orders with 4 partitions on this node"]
 
 
 def test_a_client_may_ask_without_creating(node: Assembled) -> None:

@@ -219,7 +219,7 @@ def test_a_batch_that_did_not_reach_the_file_takes_nobody_along(
     with monkeypatch.context() as patch:
         patch.setattr(type(log), "write", lambda self: refuse())
         client.send(produce(0), 9)
-        wait_until(lambda: live.said("Lost an append"), "the disk to refuse")
+        wait_until(lambda: live.said("Writing records to"), "the disk to refuse")
     assert nothing_comes(client)
     send(live, client, 0)
     asks_from(live, 2)

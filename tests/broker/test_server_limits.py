@@ -91,7 +91,7 @@ def test_a_frame_must_be_completed_in_time_and_more_time_is_given_for_more_bytes
         wait_until(lambda: sorted(one.filled for one in connections(live)) == arrived, "the bytes", 10)
         live.pass_time(31_000)
         assert slower.is_closed()
-        assert live.said("did not complete a request: 14 bytes in 31 s")
+        assert live.said("sent only 14 bytes of a request in 31 s")
         assert len(live.server.connections) == 1
         live.pass_time(10_000)
         assert slow.is_closed()

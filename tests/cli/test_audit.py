@@ -93,7 +93,7 @@ def test_a_list_is_cut_to_what_is_asked_for(shell: Shell, name: str) -> None:
         f"create topic {name}.{number}" for number in (1, 2)
     ]
     assert shell.json("audit", "list", "--state", "failed", "--state", "unknown")["plans"] == []
-    assert "unknown plan state 'lost'" in shell("audit", "list", "--state", "lost", code=2).err
+    assert "--state: 'lost' is not a state of a change" in shell("audit", "list", "--state", "lost", code=2).err
 
 
 def test_a_refused_change_is_written_down_as_failed(shell: Shell, name: str) -> None:
@@ -115,7 +115,7 @@ def test_what_was_only_looked_at_is_not_written_down(shell: Shell, name: str) ->
 
 def test_an_empty_journal_is_an_empty_list(shell: Shell) -> None:
     assert shell.states() == []
-    assert "the journal has no plan 'last'" in shell("audit", "show", "last", code=2).err
+    assert "the audit journal has no plan 'last'" in shell("audit", "show", "last", code=2).err
 
 
 def test_a_damaged_line_is_reported_and_the_rest_is_shown(shell: Shell, name: str) -> None:
@@ -124,7 +124,7 @@ def test_a_damaged_line_is_reported_and_the_rest_is_shown(shell: Shell, name: st
         file.write("{")
     listed = shell("audit", "list", "-o", "json")
     assert (json.loads(listed.out)["damaged_lines"], len(json.loads(listed.out)["plans"])) == (1, 1)
-    assert "1 journal line cannot be read, possibly after a crash" in listed.err
+    assert "1 audit journal line cannot be read, possibly after a crash" in listed.err
 
 
 # -- resume and undo ---------------------------------------------------------------------------------------------------
@@ -187,7 +187,7 @@ def test_ctrl_c_reports_what_was_done_and_how_to_resume(shell: Shell, name: str)
     assert plan["state"] == "interrupted"
     assert interrupted.err == (
         "interrupted: 0 of 1 change done and verified\n"
-        f"  not done, or not answered yet: topic {name}\n"
+        f"  change not made, or its request not answered yet: topic {name}\n"
         f"hint: continue with `logctl audit resume {plan['name']}`, or undo the completed steps with "
         f"`logctl audit undo {plan['name']}`\n"
     )
@@ -209,7 +209,7 @@ def test_without_a_journal_nothing_is_changed_unless_that_is_wanted(shell: Shell
     assert "journal.jsonl cannot be written: Not a directory" in refused.err
     assert "LOGCTL_JOURNAL=off" in refused.err
     off = shell("topic", "create", name, env={"LOGCTL_BOOTSTRAP_SERVER": shell.address, "LOGCTL_JOURNAL": "off"})
-    assert "this change is not in the journal, and cannot be resumed or undone" in off.err
+    assert "this change is not in the audit journal, and cannot be resumed or undone" in off.err
 
 
 # -- plans in files ----------------------------------------------------------------------------------------------------
@@ -234,7 +234,7 @@ def test_a_plan_of_another_command_is_refused(shell: Shell, name: str) -> None:
     path = planned(shell, "topic", "create", name)
     refused = shell("topic", "delete", "--plan", str(path), "-y", code=2)
     assert refused.err == (
-        f"error: {path} is not a plan for `logctl topic delete`: it would create topic {name} with the default "
+        f"error: {path} is not a plan for `logctl topic delete`: the plan would create topic {name} with the default "
         f"number of partitions and the default replication factor\n"
         f"hint: run the plan with `logctl topic create --plan {path}`\n"
     )
@@ -271,7 +271,7 @@ def test_a_plan_is_refused_after_the_cluster_changed(shell: Shell, name: str) ->
     shell("config", "set", "--topic", name, "retention.ms=3000")
     stale = shell("config", "set", "--plan", str(path), code=9)
     assert f"topic {name} has changed since the plan was made" in stale.err
-    assert "configs.retention.ms was 1000 and is 3000" in stale.err
+    assert "configs.retention.ms was 1000 and is now 3000" in stale.err
 
 
 def test_a_destructive_plan_file_needs_confirmation_as_well(shell: Shell, name: str) -> None:

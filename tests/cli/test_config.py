@@ -55,7 +55,8 @@ def test_a_trial_changes_nothing(logctl: Logctl, topic: str) -> None:
     tried = logctl("config", "set", "--topic", topic, "retention.ms=5", "--dry-run", "--exit-code")
     assert tried.code == 3
     assert tried.out == (
-        f"set retention.ms=5 on topic {topic} [destructive]\ntopic {topic} holds 0 B; nothing is deleted now\n"
+        f"set retention.ms=5 on topic {topic} [destructive]\n"
+        f"topic {topic} holds 0 B; the new retention deletes nothing now\n"
         f"topic {topic}\n  + configs.retention.ms: 5\n"
     )
     assert logctl("config", "list", "--topic", topic, "--no-headers").out == ""
@@ -105,14 +106,14 @@ def test_a_name_that_was_meant_is_suggested(logctl: Logctl, topic: str) -> None:
     ("arguments", "says"),
     [
         (["list"], "no topic, broker or other entity was named"),
-        (["list", "--topic", "a", "--broker", "1"], "different types cannot be combined"),
+        (["list", "--topic", "a", "--broker", "1"], "entity types, such as topic and broker, cannot be combined"),
         (["list", "--broker", "one"], "is not a numeric broker id"),
         (["get", "--topic", "a"], "no setting was named"),
         (["set", "--topic", "a"], "no setting was named"),
         (["set", "--topic", "a", "retention.ms"], "a setting has the form name=value"),
         (["set", "--topic", "a", "x=1", "x=2"], "x is given twice"),
         (["unset", "--topic", "a"], "no setting was named"),
-        (["list", "--entity-type", "users", "--entity-name", "a"], "users is managed with `logctl user`"),
+        (["list", "--entity-type", "users", "--entity-name", "a"], "--entity-type users: use `logctl user`"),
         (["list", "--entity-type", "moons", "--entity-name", "a"], "expected one of topics, brokers"),
         (["list", "--entity-type", "topics", "--entity-default"], "topics have no default entity"),
         (["diff", "--topic", "a"], "only one was named"),

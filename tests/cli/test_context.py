@@ -203,7 +203,7 @@ def test_the_environment_names_cluster_and_context(
     assert run("topic", "list", "-o", "name")[0] == "orders\n"
     run("topic", "delete", "orders", "-y", code=5)
     monkeypatch.delenv("LOGCTL_BOOTSTRAP_SERVER")
-    assert "the name does not resolve" in run("topic", "list", code=7)[1]
+    assert "the host name does not resolve" in run("topic", "list", code=7)[1]
 
 
 def test_without_a_cluster_the_error_names_the_next_step(run: Run) -> None:

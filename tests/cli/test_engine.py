@@ -74,7 +74,7 @@ def test_an_unpacked_distribution_instead(machine: dict[str, str], tmp_path: Pat
     (tmp_path / "kafka" / "libs").mkdir(parents=True)
     (tmp_path / "kafka" / "libs" / "kafka-clients-4.3.1.jar").touch()
     wrong = install(machine, "--kafka-home", str(tmp_path / "kafka"), "--version", "4.2.0")
-    assert (wrong.code, "holds Apache Kafka 4.3.1, not 4.2.0" in wrong.err) == (2, True)
+    assert (wrong.code, "holds Apache Kafka 4.3.1, not version 4.2.0" in wrong.err) == (2, True)
     assert install(machine, "--kafka-home", str(tmp_path / "kafka")).code == 0
     assert listed(machine) == [BUNDLED, ("apache-4.3.1", "ready", "distribution")]
 
@@ -85,10 +85,10 @@ def test_what_is_missing_is_named(machine: dict[str, str]) -> None:
     assert (done.code, "there is no mvn on PATH" in done.err) == (2, True)
     maven(machine, 'echo "[ERROR] Could not transfer artifact x: Connection refused"; exit 1')
     done = install(machine)
-    assert (done.code, "its repository was not reached" in done.err) == (1, True)
+    assert (done.code, "the Maven repository was not reached" in done.err) == (1, True)
     assert listed(machine) == [BUNDLED]
     done = run("engine", "install", "redpanda", env=machine)
-    assert (done.code, "run `logctl engine install apache`" in done.err) == (2, True)
+    assert (done.code, "choose apache or flink" in done.err) == (2, True)
     assert install(machine, "--version", "new").code == 2
     (Path(machine["PATH"]) / "java").unlink()
     done = install(machine)

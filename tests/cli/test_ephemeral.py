@@ -200,5 +200,5 @@ def test_an_input_whose_end_cannot_be_waited_for_is_reported(tmpdir: Path) -> No
         env=environment(None, {"TMPDIR": str(tmpdir)}), text=True, timeout=60, check=False,
     )  # fmt: skip
     assert done.returncode == 2
-    assert "error: cannot wait for the end of standard input" in done.stderr
+    assert "error: the node is set to stop when standard input closes" in done.stderr
     assert list(tmpdir.iterdir()) == []

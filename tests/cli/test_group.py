@@ -168,7 +168,7 @@ def test_lag_is_what_lies_between_the_commit_and_the_end(logctl: Logctl, bootstr
     done = logctl("group", "lag", group)
     assert (done.code, done.err) == (0, "")
     headline, verdict, titles, *rows = done.out.splitlines()
-    assert headline.startswith(f"group {group}, state Empty, partitions 2, total lag 2, oldest unread ")
+    assert headline.startswith(f"group {group}, state Empty, partitions 2, total lag 2, oldest unread record ")
     assert verdict == f"stopped: {pair}-0: no member is assigned, and 2 records are unread"
     assert titles.split() == ["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "TIME-LAG", "VERDICT", "CLIENT-ID"]
     assert [row.split()[:5] for row in rows] == [[pair, "0", "1", "3", "2"], [pair, "1", "0", "0", "0"]]
@@ -179,7 +179,7 @@ def test_a_partition_without_a_commit_has_no_lag(logctl: Logctl, bootstrap: str,
     commit(bootstrap, group, pair, {0: 3})
     with member(bootstrap, group, pair, partitions=2, client_id="billing-1"):
         done = logctl("group", "lag", group)
-        said = f"group {group}, state Stable, partitions 2, total lag 0, 1 without a committed offset"
+        said = f"group {group}, state Stable, partitions 2, total lag 0, 1 partition without a committed or end offset"
         assert done.out.splitlines()[0] == said
         assert done.out.splitlines()[4].split()[:5] == [pair, "1", "-", "0", "-"]
         [found] = document(logctl, "group", "lag", group)["groups"]
@@ -191,7 +191,7 @@ def test_a_partition_without_a_commit_has_no_lag(logctl: Logctl, bootstrap: str,
 
 def test_an_unknown_lag_is_not_zero(logctl: Logctl, bootstrap: str, pair: str, group: str) -> None:
     with member(bootstrap, group, pair, "consumer", partitions=2):
-        assert "total lag -, 2 without a committed offset" in logctl("group", "lag", group).out
+        assert "total lag -, 2 partitions without a committed or end offset" in logctl("group", "lag", group).out
         assert document(logctl, "group", "lag", group)["groups"][0]["total_lag"] is None
 
 

@@ -237,8 +237,8 @@ def test_a_broker_that_disconnects_leaves_the_results_of_the_others() -> None:
         assert [group["name"] for group in done.json["groups"]] == ["billing"]
         assert not done.json["complete"]
         port_2, port_3 = cluster.brokers[2].port, cluster.brokers[3].port
-        assert f"127.0.0.1:{port_2}: closed the connection" in done.err
-        assert f"127.0.0.1:{port_3}: did not answer in time" in done.err
+        assert f"127.0.0.1:{port_2}: the broker closed the connection" in done.err
+        assert f"127.0.0.1:{port_3}: the broker did not answer in time" in done.err
 
 
 @pytest.mark.parametrize(
@@ -254,7 +254,7 @@ def test_a_cluster_that_disconnects_is_unreachable(words: str, api: str) -> None
         cluster.answer(api, gone)
         done = logctl(cluster.bootstrap, *words.split(), "--timeout", "3s", code=7)
     assert done.out == ""
-    assert re.search(r"127\.0\.0\.1:\d+: (closed the connection|connection refused)", done.err)
+    assert re.search(r"127\.0\.0\.1:\d+: (the (broker|server) closed the connection|connection refused)", done.err)
 
 
 # -- ports behind which there is no cluster ----------------------------------------------------------------------------

@@ -70,7 +70,7 @@ def test_a_line_is_sent_when_it_is_there_and_not_when_the_batch_is_full(
         writer.stdin.flush()
         wait_until(lambda: logctl("record", "consume", topic).out == "first\n", "the first line")
         _, err = writer.communicate(b"second\n", timeout=30)
-    assert err == f"2 records acknowledged in {topic} (partition 0: 0 to 1)\n".encode()
+    assert err == f"2 records acknowledged in {topic} (partition 0: offsets 0 to 1)\n".encode()
 
 
 # -- being interrupted -------------------------------------------------------------------------------------------------
@@ -86,7 +86,7 @@ def test_ctrl_c_sends_what_was_read_in_whole_lines_and_is_reported(logctl: Logct
         _, err = writer.communicate(timeout=30)
     assert err.decode().splitlines() == [
         "interrupted: waiting for pending records to be acknowledged; Ctrl-C again to stop",
-        f"2 records acknowledged in {topic} (partition 0: 0 to 1)",
+        f"2 records acknowledged in {topic} (partition 0: offsets 0 to 1)",
     ]
     assert writer.returncode == 130
     assert logctl("record", "consume", topic).out == "a\nb\n"

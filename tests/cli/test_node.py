@@ -164,7 +164,7 @@ def test_a_folder_of_another_cluster_is_left_alone(tmp_path: Path) -> None:
     before = (tmp_path / "data" / "meta.properties").read_bytes()
     done = format_config(config, "--cluster-id", "another")
     assert done.code == 2
-    assert f"belongs to cluster {CLUSTER}, not to another" in done.err
+    assert f"belongs to cluster {CLUSTER}, not to cluster another" in done.err
     assert (tmp_path / "data" / "meta.properties").read_bytes() == before
 
 

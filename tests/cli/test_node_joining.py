@@ -77,9 +77,9 @@ def test_three_grow_to_four_and_shrink_back(folder: Path) -> None:
     assert "node 4 holds 2 replicas of 1 topic: orders (2)" in refused.err
     preview = logctl_in(folder, "node", "decommission", "4", "--drain", *place, "--dry-run")
     assert preview.out.splitlines()[:6] == [
-        "throttle the move to 10.0 MiB/s at first on brokers 1, 2, 3, 4",
+        "throttle replica moves to 10.0 MiB/s at first on brokers 1, 2, 3, 4",
         "move 2 replicas of 1 topic from node 4 to other brokers (1, 2, 3) [disruptive]",
-        "restore the previous throttles",
+        "restore the previous replication throttles",
         "stop node 4 [disruptive, cannot be undone]",
         "unregister broker 4 [disruptive, cannot be undone]",
         f"rename log directory {folder}/node-4 to take it out of use, keeping its files",
@@ -166,7 +166,7 @@ def test_a_directory_of_its_own_gets_settings_that_it_can_be_started_with(
     wait_until(lambda: differences() == [difference], "health names the only difference")
     assert "node 4 is already running" in own("four").err
     assert f"{tmp_path}/four belongs to node 4, not to node 9" in own("four", "--node-id", "9", code=5).err
-    assert "configures a node that is not a voter" in own("four", "--voter", code=2).err
+    assert "configures the node without the controller role" in own("four", "--voter", code=2).err
     elsewhere = logctl_in(folder, "node", "decommission", "4", "-y", code=5)
     assert "holds no replicas, but runs on 127.0.0.1" in elsewhere.err
     logctl_in(folder, "node", "decommission", "4", "-y", "--data", str(tmp_path / "four"))

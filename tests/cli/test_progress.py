@@ -52,7 +52,7 @@ def test_long_steps_report_their_progress(
         events.add(GateClosed(plan.steps[1], ("2 partitions are under-replicated",)))
         until("waiting to paint b red: 2 partitions are under-replicated\n")
         events.add(Waiting(1, 2))
-        until("waiting until the cluster shows the change: 1 of 2 (0 s)\n")
+        until("waiting until the cluster shows the changes: 1 of 2 verified (0 s)\n")
 
 
 def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_interrupt(

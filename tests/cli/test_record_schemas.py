@@ -148,7 +148,7 @@ def test_a_line_that_does_not_fit_ends_the_input(logctl, record, registry, topic
     )
     later = record("produce", topic, "--encode", stdin='{"n":1}\n{"n":2,"m":3}\n{"n":3}\n')
     assert later.code == 4
-    assert later.err.startswith(f"1 record acknowledged in {topic} (partition 0: 0 to 0)\n")
+    assert later.err.startswith(f"1 record acknowledged in {topic} (partition 0: offsets 0 to 0)\n")
     assert "line 2: the value does not fit" in later.err
     assert record("consume", topic, "--decode").out == '{"n":1}\n'
 
@@ -161,9 +161,9 @@ def test_a_line_that_does_not_fit_ends_the_input(logctl, record, registry, topic
         (("--subject", "absent"), "{}", 1, "the schema registry has no subject absent"),
         (("--schema-id", "1", "--subject", "s"), "{}", 2, "--schema-id cannot be combined with --subject"),
         (("--message", "M"), "{}", 2, "a message name applies only to Protobuf"),
-        (("--encode-key",), "{}", 2, "the records have no keys to encode"),
+        (("--encode-key",), "{}", 2, "a schema for keys was requested, but the input records have no keys"),
         (("--json",), '{"value": 1, "value_schema_id": 99999}', 2, "line 1: the schema registry has no schema"),
-        (("--json", "--encode"), '{"value": "00", "value_encoding": "hex"}', 2, "cannot be encoded with a schema"),
+        (("--json", "--encode"), '{"value": "00", "value_encoding": "hex"}', 2, "cannot be combined with a schema"),
     ],
 )
 def test_refusals_write_nothing(record, registry, topic, flags, line, code, message):

@@ -124,7 +124,7 @@ def test_deleting_needs_the_flag_the_scope_and_the_section(logctl, registry, wor
     lacking = state(logctl, "apply", scope, "--delete", "-y", *flags)
     assert "its files have no section `connectors`" in lacking.err
     kept = state(logctl, "apply", scope | sections, *flags)
-    assert "subject shop-old, which is in the scope of shop, is not declared" in kept.err
+    assert "subject shop-old, which is in the scope of owner shop, is not declared" in kept.err
     assert state(logctl, "apply", sections, "--delete", "-y", *flags).code == 0
     assert state(logctl, "apply", scope | sections, "--delete", *flags).code == 5
     assert registry.get("/subjects") == sorted(worker.configs) == ["foreign", "shop-old"]
@@ -241,8 +241,9 @@ def test_previews_name_what_a_service_loses_with_its_topic(logctl, service_topic
 
     holds = "topic held-schemas holds the schemas of a schema registry: "
     assert f"{holds}schemas are lost" in preview("delete")
-    assert "source connectors lose their positions" in preview("delete", topic="held-connect-offsets")
-    assert f"{holds}the registry needs exactly one partition" in preview("alter", "--partitions", "2")
+    assert "source connectors lose their source offsets" in preview("delete", topic="held-connect-offsets")
+    grown = preview("alter", "--partitions", "2")
+    assert f"{holds}the registry needs this topic to have exactly one partition" in grown
     assert f"{holds}the service needs cleanup.policy=compact" in preview("alter", "--config", "cleanup.policy=delete")
     assert holds not in preview("alter", "--config", "segment.ms=600000")
     logctl("topic", "alter", "held-schemas", "--config", "cleanup.policy=delete", "-y")

@@ -41,7 +41,7 @@ def test_what_exists_is_refused_or_accepted_as_asked(logctl: Logctl, topic: str)
     assert accepted == (
         0,
         "",
-        f"warning: topic {topic} has partitions 1, not 2\ntopic {topic} already exists; nothing to do\n",
+        f"warning: topic {topic} has partitions 1, not the requested 2\ntopic {topic} already exists; nothing to do\n",
     )
 
 
@@ -210,7 +210,7 @@ def test_a_rehearsal_deletes_nothing(logctl: Logctl, topic: str) -> None:
     done = logctl("topic", "delete", topic, "--dry-run")
     assert done.code == 0
     sentence = f"delete topic {topic}, its 1 partition and every record in it [destructive, cannot be undone]"
-    impact = f"topic {topic} holds 0 B; no visible group reads it"
+    impact = f"topic {topic} holds 0 B; no consumer group visible to you reads it"
     assert done.out.startswith(f"{sentence}\n{impact}\ntopic {topic}\n  - id: ")
     assert logctl("topic", "describe", topic).code == 0
 

@@ -134,7 +134,7 @@ def test_a_node_in_the_foreground_logs_its_start_and_stop(data: Path, port: int)
     assert kinds[:2] == ["start", "start"]
     assert kinds[-2:] == ["stop", "stop"]
     assert f"Ready at 127.0.0.1:{port}" in node.log_text
-    assert "Created orders with 3 partitions on this node" in node.log_text
+    assert "Created topic orders with 3 partitions on this node" in node.log_text
     assert local_nodes.nodes_in(data)[0].state == "stopped"
 
 

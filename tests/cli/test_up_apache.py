@@ -119,7 +119,7 @@ def test_a_cluster_of_three_loses_a_node_and_gets_it_back(data: Path) -> None:
     assert kinds == ["start", "start", "start", "stop", "stop", "start", "start", "stop", "stop"]
 
     done = up(data, "--engine", "logctl", "--detach")
-    assert (done.code, "to the bundled engine; switch back with" in done.err) == (0, True), done.err
+    assert (done.code, "to logctl's own broker; switch back with" in done.err) == (0, True), done.err
     assert {node["engine"] for node in status(data).values()} == {"logctl"}
     wait_until(lambda: in_sync(addresses[0]) == [1, 2, 3], "the replicas to be in sync under logctl")
 
@@ -175,7 +175,7 @@ def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
     run("topic", "create", "orders", bootstrap=address)
     run("record", "produce", "orders", bootstrap=address, stdin=b"one\ntwo\n")
     refused = up(data, "--engine", "apache")
-    assert (refused.code, "node 1 runs with the bundled engine" in refused.err) == (5, True)
+    assert (refused.code, "node 1 runs with logctl's own broker" in refused.err) == (5, True)
     run("down", "--data", str(data))
 
     log = data.parent / "diary"
@@ -201,6 +201,6 @@ def test_a_folder_changes_engines_and_an_orphan_is_found(data: Path) -> None:
     assert "num.io.threads" not in node["settings"], "it did not start with that"
 
     done = up(data, "--engine", "logctl", "--port", port, "--detach")
-    assert "from Apache Kafka to the bundled engine" in done.err
+    assert "from Apache Kafka to logctl's own broker" in done.err
     assert run("record", "consume", "orders", "-n", "2", bootstrap=address).out == "one\ntwo\n"
     assert status(data)[1]["engine"] == "logctl"

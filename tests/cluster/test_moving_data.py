@@ -192,7 +192,7 @@ def test_a_node_is_drained_under_load_and_gets_its_replicas_back(logctl, tools, 
     file = tmp_path / "drain.json"
     [plan] = json.loads(logctl("reassign", "plan", "--drain", 3, "--save", file, "-o", "json").out)["plans"]
     assert plan["copied_bytes"] == plan["least_bytes"] > 500_000
-    assert "2 partitions in 2 waves" in logctl("reassign", "show", file, "--batch", 1, "--throttle", "none").out
+    assert "2 partitions in 2 batches" in logctl("reassign", "show", file, "--batch", 1, "--throttle", "none").out
     assert "not started" in logctl("reassign", "verify", file, code=6).out
     with steady_load(logctl.address, logctl.topic):
         logctl("reassign", "execute", file, "--batch", 1, *ANY_DISK, "-y")
@@ -345,7 +345,7 @@ def test_a_source_dies_so_that_cancelling_is_refused_and_it_is_replaced(logctl):
     logctl.begin_slowly("--replace", "1=3", "--batch", 1)
     with logctl.without(1):
         for verb in (["cancel"], ["rollback", "last", "--throttle", "none"]):
-            assert "original replicas are on brokers that are down" in logctl("reassign", *verb, "-y", code=5).err
+            assert "returns partitions to brokers that are down" in logctl("reassign", *verb, "-y", code=5).err
         logctl("reassign", "execute", "--replace", "1=3", "--throttle", "100MiB", *ANY_DISK, "-y")
         logctl.has([2, 3], [3, 2])
     settles(lambda: "throttles of the reassignment are removed" in logctl("reassign", "throttle", "clear").err, True)
@@ -376,7 +376,7 @@ def test_a_destination_disk_is_full(commands, tmp_path, small_disk):
         assert logctl.status()["stuck"] == "the disk of broker 3 has no room for the rest of the partition"
         logctl("reassign", "cancel", "-y")
         settles(logctl.throttles, before)
-        assert "no room for 9.6 MiB on broker 3" in logctl("reassign", "execute", "--drain", 1, "-y", code=5).err
+        assert "disk kept free: 9.6 MiB on broker 3" in logctl("reassign", "execute", "--drain", 1, "-y", code=5).err
         (small_disk / "ballast").unlink()
         logctl("reassign", "execute", "--drain", 1, "-y")
         settles(lambda: sorted(logctl.partitions()[0].replicas), [2, 3])

@@ -77,7 +77,7 @@ def test_a_node_is_not_stopped_or_drained_while_the_checks_cannot_see_its_topics
     (login := tmp_path / "op.properties").write_text(re.sub('username=.*"', 'username="op" password="secret"', admin))
     target = "-b", folder.address, "--command-config", str(login)
     settles(lambda: run_command("logdir", "list", *target).code, 0)
-    reason = "1 topic that this user may not describe"
+    reason = "1 topic that the current user is not authorized to describe"
     assert reason in run_command("node", "drain", "2", "-y", *target).err
     assert reason in folder.manage("node", "decommission", 2, "--drain", "-y", *target, code=5)
     assert reason in folder.manage("node", "restart", 2, "-y", *target, code=5)
@@ -103,7 +103,7 @@ def test_a_new_certificate_is_checked_before_it_is_used(folder, tmp_path):
     for setting, path, reason in (
         ("sasl_ssl.ssl.keystore", tmp_path / "absent.pem", "cannot be read"),
         ("sasl_ssl.ssl.keystore", stranger.issue("node").pem, "not valid for 127.0.0.1"),
-        ("sasl_ssl.ssl.keystore", stranger.issue(*names).pem, "not for CN=node,OU=nodes"),
+        ("sasl_ssl.ssl.keystore", stranger.issue(*names).pem, "but the old one has CN=node,OU=nodes"),
         ("sasl_ssl.ssl.keystore", stranger.issue(*names, expired=True).pem, "is valid only from"),
         ("internal.ssl.truststore", stranger.trust, "could not connect to each other"),
     ):

@@ -46,14 +46,15 @@ def test_every_way_to_an_engine_without_the_store_is_refused(tmp_path: Path) -> 
         switch = "node", "switch-engine", "--to", "apache", "--blocking", *data, *folder.target
         save_engines(folder.path, NodeEngines("logctl", kafka_version="4.4.0"))
         plan = folder.admin(*switch[:-2], "--dry-run", "-o", "json").out
-        assert "must stay unused after this change" in plan
+        assert "no topic may use it after this change" in plan
         (tmp_path / "plan.json").write_text(plan)
 
         create_tiered(folder.address, "orders")
         raised = folder.admin("cluster", "feature-upgrade", "metadata.version=4.4", "--dry-run", "-o", "json").out
         assert "cannot load the tiered storage plugin" in raised
         processes = [node.pid for node in local_nodes.nodes_in(folder.path)]
-        assert f"{UNREADABLE}Aiven's plugin from Maven needs Apache Kafka 4.3, not 4.4.0" in refusal(*switch, "-y")
+        reason = "Aiven's tiered storage plugin from Maven needs Apache Kafka 4.3, not 4.4.0"
+        assert f"{UNREADABLE}{reason}" in refusal(*switch, "-y")
         assert UNREADABLE in refusal("node", "switch-engine", "--plan", tmp_path / "plan.json", "-y", *folder.target)
         assert UNREADABLE in refusal("up", "--engine", "apache", *data)
         assert [node.pid for node in local_nodes.nodes_in(folder.path)] == processes
@@ -61,7 +62,7 @@ def test_every_way_to_an_engine_without_the_store_is_refused(tmp_path: Path) -> 
 
         before, up = files_in(folder.path), ("up", "--detach", *data, "--engine")
         assert UNREADABLE in refusal(*up, "apache")
-        assert "name no store" in refusal(*up, "apache", "--unset", "remote.log.storage.url", "--change-tier")
+        assert "name no remote store" in refusal(*up, "apache", "--unset", "remote.log.storage.url", "--change-tier")
         (config := tmp_path / "server.properties").write_text(
             f"node.id=1\nlog.dirs={folder.path / 'node-1'}\nremote.log.storage.url={bucket.as_uri()}\n"
             f"listeners=PLAINTEXT://127.0.0.1:{folder.port},CONTROLLER://127.0.0.1:{folder.controller_port(1)}\n"
@@ -70,9 +71,9 @@ def test_every_way_to_an_engine_without_the_store_is_refused(tmp_path: Path) -> 
         start = "node", "start", "--config", config
         assert "add --translate" in refusal(*start, "--engine", "apache", code=2)
         assert UNREADABLE in refusal(*start, "--engine", "apache", "--translate", "--kafka-version", "4.4.0")
-        assert f"{UNREADABLE}logctl cannot run the Java class" in refusal(*start, *OTHER_PLUGIN)
+        assert f"{UNREADABLE}logctl cannot run the remote storage manager" in refusal(*start, *OTHER_PLUGIN)
         assert files_in(folder.path) == before
 
         save_engines(folder.path, NodeEngines("apache"))
-        assert f"{UNREADABLE}logctl cannot run the Java class" in refusal(*up, "logctl", *OTHER_PLUGIN)
+        assert f"{UNREADABLE}logctl cannot run the remote storage manager" in refusal(*up, "logctl", *OTHER_PLUGIN)
         assert load_engines(folder.path).engine == "apache"

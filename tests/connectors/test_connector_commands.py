@@ -90,7 +90,7 @@ def test_lines_pass_from_a_source_to_a_sink_and_again_after_their_offsets_change
     assert "these partitions do not exist: lines:7, nosuch:0" in refused.err
     assert offsets(logctl, "lines-out") == [{"kafka_offset": 3}]
     previewed = logctl("connector", "set-offsets", "lines-out", "lines:0=99", "--dry-run")
-    assert "offset 99 is outside the log of lines:0 (0 to 3)" in previewed.err
+    assert "offset 99 is outside the log of lines:0 (offsets 0 to 3)" in previewed.err
     logctl("connector", "set-offsets", "lines-out", "lines:0=1", "-y")
     logctl("connector", "set-offsets", "lines-out", "lines:0=0", "-y")
     logctl("audit", "undo", "last", "-y")
@@ -113,7 +113,8 @@ def test_secrets_are_applied_but_never_shown_or_overwritten_by_their_mask(logctl
     assert "needs a secret" in logctl("connector", "apply", "--plan", "-", stdin=plan, code=2).err
     logctl("connector", "apply", tmp_path / "safe.json", "-o", "yaml")
     changed = vault(tmp_path, "safe", combination="hunter3")
-    assert "~ combination: (not shown), with another secret" in logctl("connector", "apply", changed, "--dry-run").out
+    preview = logctl("connector", "apply", changed, "--dry-run").out
+    assert "~ combination: (not shown) (the hidden secret changes)" in preview
     logctl("connector", "apply", changed, "-o", "json")
     assert stored() == {**SECRETS, "combination": "hunter3", "note": None}
 
@@ -125,7 +126,7 @@ def test_secrets_are_applied_but_never_shown_or_overwritten_by_their_mask(logctl
     assert run_command("audit", "undo", "last", "-y").code == 0  # the journal names the worker
     assert stored() == {**SECRETS, "note": None}
     for edited in (exported.replace(b"@vault", b"@other"), exported.replace(b"name: safe", b"name: copy")):
-        assert "in place of a secret" in logctl("connector", "apply", "-", stdin=edited, code=2).err
+        assert "(not shown) instead of a secret" in logctl("connector", "apply", "-", stdin=edited, code=2).err
     logctl("connector", "describe", "safe", "-o", "json")
     logctl("connector", "delete", "safe", "-y")
     assert "cannot be undone" in logctl("audit", "undo", "last", "-y", code=1).err

@@ -112,7 +112,8 @@ def test_undo_refuses_a_local_registry_with_another_topic_at_the_same_url(worker
 def test_offsets_that_a_refused_request_has_moved_are_reported_and_restored(worker):
     result = worker.logctl("connector set-offsets out t:0=5 nosuch:0=5 -y")
     assert (result.code, worker.offsets) == (4, {"t": 5})
-    assert "the partitions and offsets were not checked: no Kafka cluster was named" in result.err
+    unchecked = "the given partitions and offsets were not checked against the brokers"
+    assert f"{unchecked}: no Kafka cluster was named" in result.err
     assert "were changed in 1 of 2 partitions: t:0" in result.err
     assert "not changed: nosuch:0: the Connect worker refused" in result.err
     assert (worker.logctl("audit undo last -y").code, worker.offsets) == (0, {"t": 100})
@@ -128,15 +129,15 @@ def test_apply_reads_the_sources_of_secrets_and_warns_of_other_sources(worker, t
     monkeypatch.setenv("MYPW", "hunter2")
     result = worker.logctl("connector apply -", document)
     assert {key: worker.config[key] for key in given} == given | {"db.password": "hunter2", "pin": "1234"}
-    assert "user is not known to be a secret" in result.err
-    assert result.err.count("sent as written") == 1
+    assert "user is not a known secret setting" in result.err
+    assert result.err.count("sent to the worker as literal text") == 1
 
 
 @pytest.mark.parametrize("setting", ["db.pass=hunter2", "pin=hunter2", "url=https://ann:hunter2@db/"])
 def test_set_refuses_a_clear_secret(worker, setting):
     refused = worker.logctl(f"connector set out {setting}")
     assert (refused.code, len(worker.config), "hunter2" in refused.err) == (2, 2, False)
-    assert "a secret on the command line can be read by others" in refused.err
+    assert "a secret on the command line can be read by other users of this machine" in refused.err
 
 
 @pytest.mark.parametrize("setting", ["pin=${env:PIN}", "pin=", "sasl.jaas.config=M;password=${env:PIN};"])

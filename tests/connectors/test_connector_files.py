@@ -39,7 +39,7 @@ def test_every_form_gives_the_same_connector(tmp_path, file, encoding):
         ("name: a\npassword: hunter2", "has no connector.class"),
         ("name: a\nconfig: {name: b, connector.class: Sink}", "its setting `name` differs"),
         ("name: a\nstate: on\nconfig: {connector.class: Sink}", "must be one of running, paused, stopped"),
-        ("name: a\nconnector.class: Sink\ntopics: [a, b]", "a.yaml:3: topics: a setting must be a scalar"),
+        ("name: a\nconnector.class: Sink\ntopics: [a, b]", "a.yaml:3: topics: a setting must have a single value"),
         ("name: a\nconnector.class: Sink\n---\nname: a\nconnector.class: Sink", "defined twice: .*:1, .*:4"),
     ],
 )
@@ -52,7 +52,7 @@ def test_a_wrong_file_is_refused_without_its_values(tmp_path, text, message):
 
 def test_a_quoted_name_in_properties_is_refused(tmp_path):
     (tmp_path / "a.properties").write_text('name="a"\nconnector.class=Sink')
-    with pytest.raises(UsageError, match="quotes are part of a value"):
+    with pytest.raises(UsageError, match="in quotes, which a properties file treats as part of the value"):
         read_definitions([str(tmp_path / "a.properties")])
 
 

@@ -41,7 +41,7 @@ def has_java(tools: Path, version: str = "21.0.2") -> None:
 
 
 def test_missing_java_is_reported(tools: Path) -> None:
-    with pytest.raises(UsageError, match="needs a Java runtime of version 17 or newer: no java on PATH"):
+    with pytest.raises(UsageError, match="needs a Java runtime of version 17 or newer: there is no java on PATH"):
         apache.java()
     assert "no java on PATH" in str(apache.available())
 
@@ -138,7 +138,7 @@ def test_an_unwritable_data_folder_is_named(tools: Path, tmp_path: Path, monkeyp
 @pytest.mark.parametrize(
     ("output", "message"),
     [
-        ("[ERROR] Could not transfer artifact a:b:pom:1: Unknown host somewhere", "its repository was not reached"),
+        ("[ERROR] Could not transfer artifact a:b:pom:1: Unknown host somewhere", "Maven repository was not reached"),
         ("[ERROR] Could not find artifact org.apache.kafka:kafka_2.13:jar:9.9.9", "Maven found no Apache Kafka 9.9.9"),
     ],
 )

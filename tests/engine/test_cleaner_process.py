@@ -80,7 +80,7 @@ def test_a_process_that_is_gone_is_a_fault_that_passes(process: CleanerProcess, 
     while not list(Path(log.path).glob("*.cleaned")):
         cleaning.advance()
     process.close()
-    with pytest.raises(DiskFault, match=r"Cleaning .*orders-0 failed: the cleaner's process has ended") as caught:
+    with pytest.raises(DiskFault, match=r"Cleaning .*orders-0 failed: the log cleaner process has ended") as caught:
         cleaning.advance()
     assert "memory" in caught.value.hint
     cleaning.abandon()

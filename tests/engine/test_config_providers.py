@@ -56,7 +56,7 @@ def test_each_provider_of_apache_puts_its_value_in_place(place: Path) -> None:
         ("${env:/etc:DATA}", "the environment provider does not accept a path"),
         ("${file:PLACE/place.properties:zone}", "place.properties has no zone"),
         ("${file:PLACE/none:zone}", "none cannot be read: no such file or directory"),
-        ("${vault:DATA}", "config.providers does not name 'vault'"),
+        ("${vault:DATA}", "config.providers does not list the provider 'vault'"),
         ("${bare:DATA}", "config.providers.bare.class is not set"),
         ("${aws:DATA}", "this node has no provider com.example.Secrets"),
     ],

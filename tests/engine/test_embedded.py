@@ -76,7 +76,7 @@ def test_a_consumer_under_test_meets_a_real_broker(mode: str) -> None:
         with closing(consumer(node, topic)) as reader:
             assert read(reader, 2) == [b"one", b"two"]
         assert f"Ready at {node.bootstrap_servers}" in node.diary
-    assert f"Created {topic} with 1 partition on this node" in node.diary
+    assert f"Created topic {topic} with 1 partition on this node" in node.diary
 
 
 def test_several_nodes_are_independent() -> None:
@@ -192,8 +192,8 @@ def test_a_port_in_use_is_reported_with_the_log(mode: str) -> None:
         with pytest.raises(UsageError) as caught:
             Node(mode=mode, port=port).start()
     message = str(caught.value)
-    assert f"the node did not start: cannot listen on 127.0.0.1:{port}: Address already in use" in message
-    assert "\nthe node's log ends:\n" in message
+    assert f"the embedded node did not start: cannot listen on 127.0.0.1:{port}: Address already in use" in message
+    assert "\nthe last lines of the node's log:\n" in message
     assert "Node 1 of cluster" in message
 
 
@@ -214,12 +214,12 @@ def test_a_refused_topic_is_reported(mode: str) -> None:
 def test_a_killed_node_is_reported_with_its_log() -> None:
     with Node() as node:
         os.kill(pid_of(node), signal.SIGKILL)
-        with pytest.raises(Unreachable, match=r"the node does not answer: [\s\S]+ Ready at 127"):
+        with pytest.raises(Unreachable, match=r"the embedded node does not answer: [\s\S]+ Ready at 127"):
             wait_until(lambda: node.create_topic() and False, "the node to be gone")
 
 
 def pid_of(node: Node) -> int:
-    [line] = [line for line in node.diary.splitlines() if ", process " in line]
+    [line] = [line for line in node.diary.splitlines() if " is starting as process " in line]
     return int(line.rpartition(" ")[2])
 
 
@@ -308,7 +308,7 @@ def in_another_interpreter(code: str, mode: str, tmpdir: Path) -> subprocess.Pop
         from logctl.embedded import Node
         mode = {mode!r}
         def report(node):
-            line = next(line for line in node.diary.splitlines() if ", process " in line)
+            line = next(line for line in node.diary.splitlines() if " is starting as process " in line)
             print(line.rpartition(" ")[2], flush=True)
     """
     program = textwrap.dedent(before) + textwrap.dedent(code)

@@ -42,7 +42,7 @@ def node(tmp_path: Path) -> Node:
             r"metadata\.version is 34, but logctl reads only",
         ),
         (FeatureLevelRecord(name="share.version", feature_level=3), r"share\.version is at level 3"),
-        (UnknownRecord(40, 0, b"?"), "of type 40, which logctl does not know"),
+        (UnknownRecord(40, 0, b"?"), "of type 40, which logctl does not support"),
     ],
 )
 def test_it_is_left_as_it_is(node: Node, record: object, sentence: str) -> None:

@@ -54,7 +54,7 @@ def test_a_value_has_the_type_of_its_setting() -> None:
         ("log.retention.hours", "0", "log.retention.hours cannot be '0': this value would delete every record"),
         (
             "log.cleanup.policy", "delete,burn",
-            "log.cleanup.policy cannot be 'delete,burn': the value must be made of compact",
+            "log.cleanup.policy cannot be 'delete,burn': each entry must be one of compact",
         ),
         ("log.cleaner.min.cleanable.ratio", "1.5", "log.cleaner.min.cleanable.ratio cannot be '1.5': the value must"),
         ("listeners", "localhost:9092", "'localhost:9092' is not NAME://host:port"),
@@ -93,7 +93,7 @@ def test_a_file_for_other_versions_works_and_unused_settings_are_reported() -> N
 
 
 def test_a_topic_setting_is_refused_with_the_broker_setting_behind_it() -> None:
-    hint = "retention.ms is a topic setting; the default for all topics is log.retention.ms"
+    hint = "retention.ms is a topic setting; the broker setting for all topics is log.retention.ms"
     assert complaint("retention.ms", "1000").hint == hint
 
 

@@ -28,7 +28,7 @@ def test_own_fields_win_over_merged_fields_and_the_first_merge_over_the_second()
 def test_an_error_in_a_setting_has_its_position_once() -> None:
     with pytest.raises(UsageError) as refused:
         declared_in(documents_in("{owner: o, topics: [{name: a, configs: {x: [1]}}]}", "state.yaml"))
-    assert refused.value.message == "state.yaml:1: topics[0].configs.x: a setting must be a scalar"
+    assert refused.value.message == "state.yaml:1: topics[0].configs.x: a setting must have a single value"
 
 
 @pytest.mark.parametrize(

@@ -34,11 +34,11 @@ def test_a_missing_one_is_empty_and_so_is_one_of_no_bytes(tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     ("content", "reason"),
     [
-        (b"1\n0\n", "the file's version is not 0"),
-        (b"0\n", "the line count is missing"),
-        (b"0\nx\n", "the line count is missing"),
-        (b"0\n2\norders 0 5\n", "expected 2 lines, found 1"),
-        (b"0\n1\norders 0 5\norders 1 5\n", "expected 1 lines, found 2"),
+        (b"1\n0\n", "the file's format version is not 0"),
+        (b"0\n", "the second line is not the number of entries"),
+        (b"0\nx\n", "the second line is not the number of entries"),
+        (b"0\n2\norders 0 5\n", "the file declares 2 entries, but has 1"),
+        (b"0\n1\norders 0 5\norders 1 5\n", "the file declares 1 entries, but has 2"),
         (b"0\n1\norders 0\n", "does not have 3 fields"),
         (b"0\n1\norders zero 5\n", "invalid literal"),
         (b"\xff\xfe\0", "the file is not text"),

@@ -48,7 +48,8 @@ def test_damage_is_refused_with_a_reason(damage: str) -> None:
         data[30] ^= 4
     else:
         data += bytes(46)
-    with pytest.raises(ValueError, match=r"the file is shorter|the file's version is 2|does not match its checksum"):
+    reasons = r"the file is shorter|the file's format version is 2|does not match its checksum"
+    with pytest.raises(ValueError, match=reasons):
         decode(bytes(data))
 
 

@@ -64,7 +64,7 @@ def test_set_aside_segments_are_restored_with_their_state(disk: SimulatedDisk) -
     kept = set_aside(disk)
     log = opened(disk)
     assert offsets(stored(log)) == kept
-    assert "continue the log and were restored" in log.notes[0]
+    assert "were restored to the log, because they continue where the log ended" in log.notes[0]
     assert not [name for name in disk.listdir(PATH) if name.endswith(".damaged")]
     assert log.epochs.entries == [(0, 0), (1, 24), (2, 48)]
     assert log.producers.get(1).batches[-1].last_sequence == 39

@@ -52,14 +52,14 @@ def listener(given, dynamic=None):
 
 def test_a_mechanism_without_its_settings_is_left_out_unless_it_is_the_only_one():
     [fault] = listener({"sasl.enabled.mechanisms": "GSSAPI,SCRAM-SHA-512"}).mechanisms.refresh()
-    assert fault.startswith("GSSAPI is not offered")
-    with pytest.raises(UsageError, match="names no keyTab and principal"):
+    assert fault.startswith("SASL mechanism GSSAPI is not offered")
+    with pytest.raises(UsageError, match="lacks the option keyTab or principal"):
         listener({})
 
 
 def test_oauth_needs_an_audience(credentials):
     changed = {"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.expected.audience": ""}
-    with pytest.raises(UsageError, match="tokens for other services would be accepted"):
+    with pytest.raises(UsageError, match="would accept tokens that were issued for other services"):
         listener(credentials.of_listener("SASL_PLAINTEXT") | changed)
 
 

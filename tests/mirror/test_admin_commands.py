@@ -144,7 +144,7 @@ def test_status_without_the_source_shows_the_last_report_and_its_age(case: Case)
     assert (row["behind"], row["is_exact"]) == (0, False)
     assert row["age_ms"] > 0
     shown = case.logctl("status", "--source-lost")
-    assert "later records are unknown" in shown.err
+    assert "newer records are not counted" in shown.err
     assert " 0? " in shown.out
     listed = {one["name"]: one for one in case.target.logctl("mirror", "list", "-o", "json").json["mirrors"]}
     assert (listed[case.name]["state"], listed[case.name]["lag"]) == ("unassigned", None)
@@ -187,7 +187,7 @@ def test_a_planned_failover_waits_stops_the_mirror_and_moves_the_group(case: Cas
         assert not case.is_failed_over
         done = case.logctl("failover", *QUIET, "--confirm", case.name)
         mirror.wait()
-    assert f"moved group {case.name} in 1 partition" in done.err
+    assert f"moved the offsets of group {case.name} to the target in 1 partition" in done.err
     case.pair.assert_equal(case.name)
     assert case.next_value() == b"v12"
     assert case.target.admin.value("topic", case.name, "message.timestamp.type") == "LogAppendTime"
@@ -238,7 +238,7 @@ def test_a_failover_waits_for_offsets_in_an_open_transaction(case: Case, has_off
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(catch_up, "Deadline", lambda timeout_s: Deadline(0))
         refused = case.logctl("failover", *QUIET, "-y", code=1)
-    assert f"an open transaction on the source has offsets of group {case.name}" in refused.err
+    assert f"an open transaction on the source has pending offsets of group {case.name}" in refused.err
     producer.commit_transaction(PATIENCE_S)
     case.logctl("failover", *QUIET, "-y")
     assert case.next_value() == b"v8"
@@ -305,7 +305,7 @@ def test_a_setting_that_changed_since_the_plan_is_not_lost(case: Case, tmp_path:
     case.copy()
     plan_file.write_text(case.logctl("failover", *QUIET, "--dry-run", "-o", "json").out)
     case.source.admin.change("topic", case.name, {limit: "86400000"})
-    assert f"has not followed the latest changes of topic {case.name}" in case.logctl("failover", "-y", code=1).err
+    assert f"has not copied the latest changes of topic {case.name}" in case.logctl("failover", "-y", code=1).err
     case.copy()
     stale = run_command("mirror", "failover", "--to", case.target.address, "--plan", str(plan_file), "-y")
     assert "have changed since the preview" in stale.err
@@ -321,11 +321,11 @@ def test_groups_with_members_or_own_offsets_on_the_target_are_not_moved(case: Ca
         case.commit(case.source, 8, group)
     dead_member(case.target.address, active, case.name)
     case.copy()
-    assert f"group {own} is not moved: the target has offsets" in run_command(
+    assert f"group {own} is not moved to the target: the target has committed offsets" in run_command(
         "mirror", "status", case.name, "--to", case.target.address
     ).err
     refused = case.logctl("failover", *QUIET, "-y", code=1)
-    assert f"group {own} is not moved: the target has offsets" in refused.err
+    assert f"group {own} is not moved to the target: the target has committed offsets" in refused.err
     assert "--exclude-group" in refused.err
     assert not case.is_failed_over
     case.pair.run_once(*case.options, "--exclude-group", own)
@@ -345,7 +345,7 @@ def test_a_failover_without_the_source_reports_each_group(case: Case) -> None:
         done = case.logctl("failover", "--source-lost", "-y", "-o", "json")
     finally:
         case.source.node.resume()
-    assert "may be read again" in preview.out
+    assert "the group may consume up to" in preview.out
     [group] = [change["now"] for change in done.json["changes"] if change["kind"] == "mirror-group"]
     assert group["offsets"] == {f"{case.name}-0": 3}
     assert group["read_again"] == 4
@@ -360,10 +360,10 @@ def test_resume_previews_and_accepts_the_loss_of_expired_records(case: Case, tmp
     case.source.fill(case.name, 5, first=10)
     case.source.admin.delete_before(case.name, 0, 13)
     assert [row["cause"] for row in case.status(code=1)] == ["records_expired"]
-    assert "1 partition stopped" in case.logctl("failover", "-y", code=1).err
+    assert "copying has stopped in 1 partition" in case.logctl("failover", "-y", code=1).err
     with case.running(tmp_path):
         wait_until(lambda: case.target.control(case.name).partitions[case.name, 0].stop, "the stop", PATIENCE_S)
-        assert "3 source offsets are never copied" in case.logctl("resume", case.name, "--dry-run").out
+        assert "3 source offsets will be skipped and never copied" in case.logctl("resume", case.name, "--dry-run").out
         assert "does not copy partition 4" in case.logctl("resume", f"{case.name}:4", "-y", code=1).err
         assert f"is copying {case.name}-0 again" in case.logctl("resume", case.name, "-y").err
         wait_until(lambda: case.status()[0]["state"] == "current", "the remaining records", PATIENCE_S)

@@ -65,7 +65,7 @@ def test_a_right_that_was_revoked_on_the_source_is_not_granted(pair: ClusterPair
     acl(pair.source, "revoke", name, "write")
     by_plan = ("mirror", "failover", name, "--to", pair.target.address, "--plan", str(plan), "-y")
     for refused in (failover(pair, name, code=1), run_command(*by_plan)):
-        assert f"has not followed the latest changes of the ACLs (allow User:ann write on topic {name})" in refused.err
+        assert f"has not copied the latest changes of the ACLs (allow User:ann write on topic {name})" in refused.err
         assert "logctl mirror run" in refused.err
     copy(pair, name, "--acls")
     assert "have changed since the preview" in run_command(*by_plan).err

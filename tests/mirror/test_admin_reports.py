@@ -19,10 +19,10 @@ COPIED = CopyPosition(bytes(16), bytes(16), source_offset=100, target_offset=40)
 @pytest.mark.parametrize(
     ("source_offset", "translated", "source_end", "expected", "words"),
     [
-        (90, 30, 100, (10, 0, 0), "up to 10 records may be read again; no record is known to be lost"),
-        (90, 30, 120, (10, 20, 20), "up to 20 records lost, 20 of them unread"),
-        (105, 40, 120, (0, 20, 15), "no record is read again; up to 20 records lost, 15 of them unread"),
-        (130, 40, 120, (0, 30, 0), "up to 30 records lost, 0 of them unread"),
+        (90, 30, 100, (10, 0, 0), "the group may consume up to 10 records again; no record is known to be lost"),
+        (90, 30, 120, (10, 20, 20), "up to 20 records lost, 20 of them unconsumed"),
+        (105, 40, 120, (0, 20, 15), "the group consumes no record twice; up to 20 records lost, 15 of them unconsumed"),
+        (130, 40, 120, (0, 30, 0), "up to 30 records lost, 0 of them unconsumed"),
         (90, 30, None, (10, None, None), "the number of lost records is unknown"),
     ],
 )
@@ -45,9 +45,9 @@ def test_the_loss_of_a_group(
         (("status", "--from", "old", "--source-lost"), "--from cannot be combined with --source-lost"),
         (("failover", "--source-lost", "--quiet-period", "5s"), "--quiet-period cannot be combined with --source-lost"),
         (("failover", "--quiet-period", "soon"), "'soon' is not a duration"),
-        (("translate", "orders:0"), "'orders:0' is not an offset of a partition"),
-        (("translate", f"orders:0={2**63}"), "is not an offset of a partition"),
-        (("resume", "orders:x"), "'orders:x' does not name partitions"),
+        (("translate", "orders:0"), "'orders:0' does not name a partition and an offset"),
+        (("translate", f"orders:0={2**63}"), "does not name a partition and an offset"),
+        (("resume", "orders:x"), "'orders:x' has an invalid partition number"),
         (("delete", "a/b"), "'a/b' is not a valid mirror name"),
     ],
 )

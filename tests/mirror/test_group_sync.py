@@ -212,7 +212,7 @@ def test_without_the_source_the_last_offsets_are_translated_further(mirror_of):
     assert stored.read_ms >= before_ms
     with Client(parse_addresses(f"127.0.0.1:{free_port()}"), "test") as client:
         [problem] = GroupFollower(Cluster(client), mirror.target, mirror.definition).run_once(patience())
-    assert "the groups of the source cannot be read" in problem.problem
+    assert "the consumer groups of the source cluster cannot be read" in problem.problem
     assert committed(mirror.target, "away", "away") == 26
 
 
@@ -378,7 +378,9 @@ def test_with_prefixes_a_group_moves_back_and_forth_and_keeps_its_resets(mirror_
     assert both.after(a=27, b=18) == (28, 18)
     assert both.reported() == []
     assert both.after(a=27) == (27, 18)
-    assert both.reported() == ["group forth is not moved: the target has offsets that the mirror did not write"]
+    assert both.reported() == [
+        "group forth is not moved to the target: the target has committed offsets that the mirror did not write"
+    ]
     assert both.after(a=29) == (29, 19)
     assert both.after(a=3) == (3, 3)
     assert both.after(a=1, b=5) == (1, 5)

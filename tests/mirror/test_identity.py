@@ -80,13 +80,13 @@ def test_a_source_restored_from_a_backup_stops_although_it_has_grown_again(pair:
     pair.run_once(*options)
     exchange_data(pair.source, tmp_path / "backup")
     pair.source.fill("restored", 10, first=100)
-    assert "as after a restore from a backup" in pair.target.logctl("mirror", "failover", "restored", "-y", code=1).err
+    assert "after a restore from a backup" in pair.target.logctl("mirror", "failover", "restored", "-y", code=1).err
     pair.source.fill("restored", 5, first=110)
     pair.source.logctl("group", "reset", "restorers", "--topic", "restored", "--to-offset", "12", "--yes")
     with pair.source.cluster() as source, pair.target.cluster() as target:  # before an instance reports the stop
         follower = GroupFollower(source, target, pair.target.control("restored").definition)
         assert follower.run_once(Deadline(PATIENCE_S)) == []
-    assert "as after a restore from a backup" in pair.run_once(*options, code=1).err
+    assert "after a restore from a backup" in pair.run_once(*options, code=1).err
     assert "restorers" not in pair.target.logctl("group", "list").out
     assert pair.target.control("restored").partitions["restored", 0].stop.cause is StopCause.SOURCE_TRUNCATED
     assert len(pair.target.records("restored")[0]) == 20

@@ -116,7 +116,7 @@ def test_one_cluster_under_two_addresses_and_options_without_effect_are_refused_
     done = run_command("mirror", "run", "--from", other_address, "--to", pair.target.address, *only("none"))
     assert (done.code, "the same cluster" in done.err) == (2, True)
     assert "no authorizer" in pair.run_once(*only("none"), "--acls", code=1).err
-    assert "needs the registry" in pair.run_once(*only("none"), "--schemas", code=2).err
+    assert "needs the schema registry" in pair.run_once(*only("none"), "--schemas", code=2).err
     assert not [topic for topic in pair.target.topics() if "none" in topic]
 
 
@@ -126,7 +126,7 @@ def test_a_running_instance_adopts_other_topics_but_no_prefix_and_ends_at_a_fail
     pair.source.fill("added", 20)
     with instance(pair, tmp_path, "defined") as mirror:
         mirror.wait_for_log("is ready")
-        assert "keeps the names of topics" in pair.run_once(*only("defined"), "--prefix", code=2).err
+        assert "keeps the source's topic names" in pair.run_once(*only("defined"), "--prefix", code=2).err
         pair.run_once(*only("defined"), "--topic", "added")
         pair.assert_equal("added")
         mirror.wait_for_log("--topic defined* added (was defined*)")
@@ -167,7 +167,7 @@ def test_a_single_pass_that_is_stopped_early_fails(pair, tmp_path):
     with instance(pair, tmp_path, "slow", "--once", "--rate", "1KiB") as mirror:
         mirror.wait_for_log("Copying 1 of 1")
         mirror.process.terminate()
-        assert (mirror.wait(), "stopped before it reached the source's ends" in mirror.log) == (1, True)
+        assert (mirror.wait(), "stopped before it reached the source's end offsets" in mirror.log) == (1, True)
 
 
 def test_a_killed_instance_goes_on_without_waiting_for_its_session(pair, tmp_path):

@@ -32,11 +32,11 @@ def unit(*words):
     [
         ("--once", "--once cannot be combined with --systemd-unit"),
         ("-o json", "--output requires --dry-run"),
-        ("-f -", "cannot read the options from stdin"),
+        ("-f -", "--file - (stdin) cannot be combined with"),
         ("--rate 10", "--rate must be at least 1KiB"),
-        ("--topic a,b", "no topic can match 'a,b'"),
+        ("--topic a,b", "no valid topic name can match the pattern 'a,b'"),
         ("--mirror a/b", "not a valid mirror name"),
-        ("--source-alias target", "both named target"),
+        ("--source-alias target", "both have the alias target"),
         ("--replication-factor 0", "between 1 and 32767"),
         ("--session-timeout 10ms", "--session-timeout must be between 1s and 30m"),
         ("--source-registry http://127.0.0.1:3", "--source-registry requires --schemas"),
@@ -50,11 +50,11 @@ def test_a_wrong_option_is_refused(options, sentence):
 @pytest.mark.parametrize(
     ("text", "sentence"),
     [
-        ("", "must have fields"),
-        ("from: a", "the target cluster is not named"),
+        ("", "must be a YAML mapping, with fields"),
+        ("from: a", "the mirror has no target cluster"),
         ("topic: a", "unknown field 'topic'"),
         ("topics: [1]", "topics must be a list of patterns"),
-        ("topics: []", "topics is empty"),
+        ("topics: []", "the field `topics` is empty"),
         ("prefix: old", "prefix must be true or false"),
         ("from: a\nfrom: b", "given twice"),
     ],
@@ -119,7 +119,7 @@ def test_a_read_only_context_is_a_source_but_no_target_and_masks_are_refused():
         assert added.code == 0, added.err
     assert unit("--from", "ro", "--to", "rw").code == 0
     assert "context ro is read-only" in unit("--from", "rw", "--to", "ro").err
-    assert "masking rules are in force for the source" in unit("--from", "masked", "--to", "rw").err
+    assert "masking rules apply to the source cluster" in unit("--from", "masked", "--to", "rw").err
 
 
 def test_the_state_topics_count_as_topics_of_a_service():

@@ -104,7 +104,7 @@ def test_a_broker_that_fetches_by_name_and_checks_no_epochs_is_read(logs: Script
 
 @pytest.mark.parametrize(
     ("epoch", "end_offset", "resumed_at", "problem"),
-    [(4, 1, 1, "has lost offset 1,"), (3, 3, 2, "from offset 2 on, or from an earlier one")],
+    [(4, 1, 1, "has lost offset 1,"), (3, 3, 2, "the logs diverge at or before offset 2")],
 )
 def test_a_leader_with_another_history_is_not_read(
     logs: ScriptedLogs, read: Reading, epoch: int, end_offset: int, resumed_at: int, problem: str

@@ -105,7 +105,7 @@ def test_a_target_topic_with_other_records_is_not_changed(pair: ClusterPair) -> 
         pair.target.fill(name, 1)
     found = follow(pair, define(pair, "used"))
     assert [topic.source for topic in found.topics] == ["used"]
-    assert "only 1 of 2 partitions" in found.stops["used-wide"].problem
+    assert "only 1 of the source topic's 2 partitions" in found.stops["used-wide"].problem
     assert "retention.ms=60000000 would delete records" in found.stops["used-long"].problem
     assert setting(pair.target, "used", "retention.ms") == "60000000"
 

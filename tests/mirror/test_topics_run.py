@@ -78,7 +78,7 @@ def test_a_dry_run_fails_for_a_target_with_other_records_and_a_missing_topic(pai
         side.create("taken")
         side.fill("taken", 1)
     said = dry_run(pair, *only("taken"), "--topic", "misspelt", code=4).err
-    assert "topic taken on the target has other records; those partitions would stop" in said
+    assert "topic taken on the target has records that the mirror did not write; copying would stop" in said
     assert "topic misspelt does not exist on the source" in said
 
 
@@ -165,7 +165,8 @@ def test_a_source_topic_that_is_created_again_changes_its_copy_only_after_resume
     pair.source.fill("reborn", 2, 1)
     pair.run_once(*options, code=1)
     assert copy() == ("-1", 1, {"describe"})
-    assert "with retention.ms=9000000 the target will delete records of the earlier topic" in resume(pair, "reborn")
+    preview = resume(pair, "reborn")
+    assert "with retention.ms=9000000 the target will delete records copied from the old topic" in preview
     pair.run_once(*options)
     assert copy() == ("9000000", 2, {"read"})
 
@@ -202,7 +203,7 @@ def test_a_second_migration_stops_at_the_records_that_the_way_back_kept(pair: Cl
     pair.target.logctl("mirror", "failover", "kept", "--source-lost", "--yes")
     status = pair.target.logctl("mirror", "status", "kept", "-o", "json")
     assert '"skipped": 2' in status.out
-    assert "has been reversed" not in status.err
+    assert "has reversed the direction" not in status.err
 
 
 def test_the_way_back_stops_at_records_from_before_the_first_copy_and_a_new_topic_gets_them(pair: ClusterPair) -> None:
@@ -225,4 +226,5 @@ def test_a_mirror_names_the_copies_with_a_prefix_that_have_no_way_back(pair: Clu
     pair.target.logctl("mirror", "failover", "pre", "--source-lost", "--yes")
     pair.target.fill("source.pre", 1)
     said = pair.back.run_once("--mirror", "pre", "--topic", "*.pre", code=1).err
-    assert "topic source.pre is not copied: mirror pre made it with --prefix, and such a mirror has no way back" in said
+    reason = "mirror pre created it with --prefix, and such a mirror cannot be reversed"
+    assert f"topic source.pre is not copied: {reason}" in said

@@ -113,7 +113,8 @@ def test_a_topic_that_was_not_copied_or_was_created_again_is_not_reported_as_equ
     pair.source.fill("unfinished", 3, partition=1)
     claim_copy(pair, "unfinished", [OffsetRun(0, 0, 0)])
     [row] = verify(pair.target, "unfinished", code=6)
-    assert figures(row, "lag", "problem") == ("incomplete", 0, 3, "partition 1: no record has been copied")
+    problem = "partition 1: no record has been copied to the target"
+    assert figures(row, "lag", "problem") == ("incomplete", 0, 3, problem)
     pair.target.logctl("topic", "delete", "unfinished", "--yes")
     pair.target.create("unfinished", 2)
     [row] = verify(pair.target, "unfinished", code=4)
@@ -159,7 +160,7 @@ def test_a_stop_is_shown_by_verify_and_health_and_is_resumed_in_the_dashboard(pa
     pair.source.admin.delete_before("lossy", 1, 8)
     copy_once(pair, "lossy", code=1)
     [row] = verify(pair.target, "lossy", code=6)
-    assert row["problem"].startswith("partition 1: the copy has stopped")
+    assert row["problem"].startswith("partition 1: copying has stopped")
     [health] = json.loads(pair.target.logctl("cluster", "health", "-o", "json", code=1).out)["clusters"]
     [stop] = [cause for cause in health["causes"] if cause["title"] == "Mirror lossy has stopped partitions"]
     assert stop["remedies"][1]["command"] == f"logctl mirror resume lossy --mirror lossy -b {pair.target.address}"
@@ -250,10 +251,10 @@ def test_an_accepted_skip_is_named_by_status_and_verify(pair):
     copy_once(pair, "keyless", code=1)
     pair.target.logctl("mirror", "resume", "keyless", "--mirror", "keyless", "--yes")
     notes = pair.target.logctl("mirror", "status", "keyless", code=1).err
-    assert ("the stop is accepted" in notes, "mirror resume" in notes) == (True, False)
+    assert ("the partition is resumed" in notes, "mirror resume" in notes) == (True, False)
     copy_once(pair, "keyless")
     [row] = verify(pair.target, "keyless", code=1)
-    assert row["problem"].endswith("offset 1 is missing on the target; 1 offset given up with `mirror resume`")
+    assert row["problem"].endswith("offset 1 is missing on the target; 1 offset skipped by `mirror resume`")
     wrong = pair.target.logctl("mirror", "verify", "keyless", "--from", pair.target.address, code=2).err
     assert ("but the source of mirror" in wrong, "--source-lost" in wrong) == (True, False)
 
@@ -266,4 +267,4 @@ def test_a_missing_right_is_named_with_its_side(pair):
     grant = "acl", "grant", "--principal", "User:ANONYMOUS", "--topic", "denied", "--operation", "describe", "--yes"
     pair.target.logctl(*grant, "--force")
     [row] = verify(pair.target, "denied", code=4)
-    assert figures(row, "problem") == ("unknown", 0, "partition 0: the target denies Read on topic denied")
+    assert figures(row, "problem") == ("unknown", 0, "partition 0: the target cluster denies Read on topic denied")

@@ -93,10 +93,18 @@ def test_markers_batch_sizes_and_codecs_make_no_difference():
         ("a1 b2 b2 c3 d4", None, "the record at target offset 2 repeats the record at target offset 1"),
         ("a1 b2 b2 c3", [(0, 0, 2), (2, 3, 1)], "the record at target offset 2 repeats the record at target offset 1"),
         ("a1 x9 b2 c3 d4", None, "the record at target offset 1 is not on the source"),
-        ("a1 c3 b2 d4", None, "the record at source offset 1 is out of order, at target offset 2"),
-        ("a1 x9 c3 d4", None, "source offset 1 and its copy at target offset 1 differ in key, value"),
-        ("a1 b2 c3 d4", [(0, 0, 1), (1, 2, 2)], "the offset map is wrong at source offset 1 and target offset 1"),
-        ("a1 b2 c3 d4", [(0, 0, 4), (1, 1, 1)], "the offset map is wrong at source offset 1 and target offset 1"),
+        ("a1 c3 b2 d4", None, "the record at source offset 1 was copied out of order, to target offset 2"),
+        ("a1 x9 c3 d4", None, "the record at source offset 1 and its copy at target offset 1 differ in key, value"),
+        (
+            "a1 b2 c3 d4",
+            [(0, 0, 1), (1, 2, 2)],
+            "the mirror's offset translation is wrong at source offset 1 and target offset 1",
+        ),
+        (
+            "a1 b2 c3 d4",
+            [(0, 0, 4), (1, 1, 1)],
+            "the mirror's offset translation is wrong at source offset 1 and target offset 1",
+        ),
     ],
 )
 def test_the_first_difference_is_named_whatever_the_map_says(target, runs, sentence):

@@ -33,7 +33,7 @@ def test_a_mirror_that_keeps_up_has_no_finding_although_one_instance_has_died():
 def test_a_mirror_without_a_recent_report_is_not_running():
     [found] = causes(InstanceStatus("a", NOW_MS - HOUR_MS), InstanceStatus("b", NOW_MS - 2000, state="stopped"))
     assert (found["kind"], found["title"]) == ("mirror-stopped", "Mirror old is not running")
-    assert found["detail"].startswith("no instance is running; the last report is 2")
+    assert found["detail"].startswith("no instance of the mirror is running; it last reported 2")
 
 
 def test_stops_are_merged_and_only_a_loss_can_be_accepted():
@@ -60,6 +60,6 @@ def test_a_delay_is_information_until_it_nears_the_retention():
 def test_an_unreachable_source_and_the_problems_of_instances_are_reported_once():
     problems = (MirrorProblem("acls", "the source has no authorizer", "leave out --acls"),)
     away, problem = causes(*(InstanceStatus(name, NOW_MS, away="source", problems=problems) for name in "ab"))
-    assert (away["detail"], away["effects"]) == ("an instance cannot reach the source cluster", [])
+    assert (away["detail"], away["effects"]) == ("an instance of the mirror cannot reach the source cluster", [])
     assert (problem["detail"], problem["hint"]) == ("acls: the source has no authorizer", "leave out --acls")
     assert not problem["effects"]

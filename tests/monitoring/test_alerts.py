@@ -213,7 +213,7 @@ def test_a_command_selects_the_cluster_and_quotes_a_group_s_name(check):
     series += input_series('cluster="safe", cli_context="sec"', lagging("billing", "400"))
 
     def alert(labels, command):
-        summary = f"Group {labels['consumergroup']} is 6m 40s behind (cluster {labels['cluster']})"
+        summary = f"Consumer group {labels['consumergroup']} is 6m 40s behind (cluster {labels['cluster']})"
         annotations = {"summary": summary, "command": command}
         return {"exp_labels": {**labels, "severity": "warning"}, "exp_annotations": annotations}
 

@@ -53,7 +53,7 @@ def test_the_printed_command_quotes_the_folder(tmp_path):
 
 
 def test_a_missing_context_is_reported(tmp_path):
-    assert "the commands in alerts use the context prod: create" in setup(tmp_path, *PROD).err
+    assert "the commands that the alerts suggest use the context prod: create" in setup(tmp_path, *PROD).err
 
 
 def test_unedited_files_are_replaced_and_the_interval_is_remembered(folder):
@@ -95,7 +95,7 @@ def test_every_edited_file_is_named_and_saved_before_it_is_replaced(folder):
 @pytest.mark.parametrize("name", ["a[x]", "a*", "a?/b", "a\\b"])
 def test_a_folder_that_prometheus_would_read_as_a_pattern_is_refused(tmp_path, name):
     done = setup(tmp_path / name, *PROD)
-    assert (done.code, "as a pattern" in done.err, list(tmp_path.iterdir())) == (2, True, [])
+    assert (done.code, "as a glob pattern" in done.err, list(tmp_path.iterdir())) == (2, True, [])
 
 
 def stopped_nodes(data, settings, of_nodes=()):
@@ -160,7 +160,7 @@ def test_a_file_in_place_of_the_folder_is_reported(tmp_path):
         ("--cluster c --node a", "'a' is not a metrics endpoint"),
         ("--cluster c --node a:65536", "is not a metrics endpoint"),
         ("--cluster c --node https://a:1", "is not a metrics endpoint"),
-        ("--cluster c --node ann:secret@a:1", "an address with a login"),
+        ("--cluster c --node ann:secret@a:1", "an address with credentials"),
         ("--cluster c --node localhost:1 --exporter 127.0.0.1:1", "both as node and as exporter"),
         ("--cluster c --node a:1 --interval 1500ms", "whole seconds"),
         ("--cluster c --node a:1 --interval 3m", "from 1s to 2m"),

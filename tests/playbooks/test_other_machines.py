@@ -120,7 +120,7 @@ def test_secrets_reach_commands_and_neither_the_terminal_nor_the_journal(reachin
     run = reaching("playbook", "run", reaching.write(steps, SECRET), *given, code=1)
     assert (home / "got").read_text() == "open 'sesame',barley\n"
     assert "one: welcome\none: (not shown),(not shown)\n" in run.out
-    assert "secret storepass was not saved" in reaching("playbook", "resume", "last", "-y", code=2).err
+    assert "secret parameter storepass was not saved" in reaching("playbook", "resume", "last", "-y", code=2).err
     (home / "later").mkdir()
     reaching("playbook", "resume", "last", *given, code=4)
     assert (home / "later" / "got").read_text() == "open 'sesame'"

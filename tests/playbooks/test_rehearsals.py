@@ -32,7 +32,7 @@ def test_a_rehearsal_leaves_the_real_cluster_as_it_is(shell: PlaybookShell, name
 
 @pytest.mark.parametrize(("fault", "complaint"), [
     ("2=drop:1", "a fault has the form STEP=kill:NODE"),
-    ("9=kill:1", "there is no step 9"),
+    ("9=kill:1", "the playbook has no step 9"),
     ("1=kill:7", "there is no node 7"),
 ])  # fmt: skip
 def test_a_fault_that_cannot_happen_is_refused(shell: PlaybookShell, fault: str, complaint: str) -> None:
@@ -53,7 +53,7 @@ def test_nothing_is_left_of_a_rehearsal_that_is_killed_or_interrupted(
 ) -> None:
     path = shell.write("  - tell: begun\n")
     ended = shell("playbook", "rehearse", path, code=code, kill=Kill(0, moment))
-    folder = Path(re.findall(r"rehearsing on 1 node in (\S+)", ended.err)[0])
+    folder = Path(re.findall(r"rehearsing the playbook on a temporary test cluster of 1 node in (\S+)", ended.err)[0])
     assert re.search("node 1 is ready at ", ended.err)
     wait_until(lambda: not folder.exists(), "the folder of the rehearsal to go", 30)
 

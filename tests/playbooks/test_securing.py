@@ -39,7 +39,7 @@ def test_a_cluster_is_secured_without_a_client_error(cluster):
     logctl("acl", "grant", "--principal", "User:shop", "--operation", "all", "--topic", "orders", "--group", "*", "-y")
     login = {"security.protocol": "SASL_SSL", "ssl.ca.location": f"{data}/tls/ca.pem"}
     login |= {"sasl.mechanism": "SCRAM-SHA-256", "sasl.username": "shop", "sasl.password": "s3cret"}
-    assert "lock itself out" in logctl("node", "secure", "require", "--data", data, "-y", code=5)
+    assert "would lock logctl out" in logctl("node", "secure", "require", "--data", data, "-y", code=5)
     with steady_load(address, "orders", login):
         logctl("node", "secure", "require", "--data", data, "-C", "shop", "-y")
     logctl("topic", "list", "-b", address, code=7)

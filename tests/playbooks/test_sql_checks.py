@@ -37,9 +37,9 @@ def test_a_value_never_becomes_sql(text, value, expected):
 @pytest.mark.parametrize(
     ("step", "message"),
     [
-        ("{check: 'true', sql: DROP STREAM s}", "sql must be one SELECT without EMIT"),
-        ("{check: 'true', sql: SELECT * FROM s EMIT CHANGES}", "sql must be one SELECT without EMIT"),
-        ("{check: 'true', sql: SELECT 1; SELECT 2}", "sql must be one SELECT without EMIT"),
+        ("{check: 'true', sql: DROP STREAM s}", "`sql` must be one SELECT without EMIT"),
+        ("{check: 'true', sql: SELECT * FROM s EMIT CHANGES}", "`sql` must be one SELECT without EMIT"),
+        ("{check: 'true', sql: SELECT 1; SELECT 2}", "`sql` must be one SELECT without EMIT"),
         ("{check: 'true', sql: 'SELECT 1 -- ${who}'}", "in a comment"),
         ("{check: 'true', sql: 'SELECT $$ ${who} $$'}", "in a comment"),
         ("{check: 'true', sql: 'SELECT ${rows}'}", "reads rows, which is not defined"),

@@ -338,7 +338,7 @@ def test_a_new_broker_takes_the_place_of_a_dead_one(three: ThreeNodes) -> None:
     wait_until(lambda: 3 in three.fenced_brokers(), "the cluster to notice")
     replace = "replace-dead-broker", "-p", "dead=3", "-p", f"new={new}"
     rehearsal = three("playbook", "rehearse", *replace).err
-    assert "stopped node 3, which is down in the real cluster" in rehearsal
+    assert "stopped node 3 of the test cluster, because it is down in the real cluster" in rehearsal
     assert f"copy the replicas of broker 3 to broker {new}: done" in rehearsal
     three("playbook", "run", *replace, "-y")
     assert [one["id"] for one in three.json("node", "list")["nodes"]] == [1, 2, new]

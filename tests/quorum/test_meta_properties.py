@@ -93,7 +93,7 @@ def test_a_directory_with_other_files_is_refused(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("cluster_id", "node_id", "sentence"),
     [
-        ("elsewhere", 1, "belongs to cluster AAAAAAAAQACAAAAAAAAAAQ, not to elsewhere"),
+        ("elsewhere", 1, "belongs to cluster AAAAAAAAQACAAAAAAAAAAQ, not to cluster elsewhere"),
         (CLUSTER, 2, "belongs to node 1, not to node 2"),
     ],
 )
@@ -119,7 +119,7 @@ def test_a_directory_of_another_cluster_or_node_is_left_alone(
         ("version=2\ncluster.id=c\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "the file's version is 2"),
         ("version=1\ncluster.id=c\nnode.id=one\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "node.id 'one' is invalid"),
         ("version=1\ncluster.id=\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "cluster.id is empty"),
-        ("version=1\ncluster.id=c\nnode.id=1\ndirectory.id=short\n", "not an identifier"),
+        ("version=1\ncluster.id=c\nnode.id=1\ndirectory.id=short\n", "not a Kafka UUID"),
         ("garbage", "not of the form name=value"),
         ("\udcff", "utf-8"),
     ],

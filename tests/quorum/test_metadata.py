@@ -554,7 +554,7 @@ def test_a_voter_named_in_the_log_leads_and_stays_in_the_voter_set(tmp_path: Pat
 @pytest.mark.parametrize(
     ("record", "controls", "sentence"),
     [
-        (UnknownRecord(99, 0, b"?"), [], "of type 99, which logctl does not know"),
+        (UnknownRecord(99, 0, b"?"), [], "of type 99, which logctl does not support"),
         (UnknownRecord(3, 9, b"?"), [], "PartitionRecord is written in version 9"),
         (NoOpRecord(), [ControlRecord(5, KRaftVersionRecord(kraft_version=2))], r"kraft\.version is 2"),
         (NoOpRecord(), [ControlRecord(77, UnknownRecord(77, -1, b"\0\0"))], "control record is of type 77"),
@@ -579,7 +579,7 @@ def test_a_record_of_unknown_type_is_refused_untouched(tmp_path: Path) -> None:
     node = running(tmp_path)
     append_raw(node, UnknownRecord(99, 0, b""))
     before = node.files()
-    with pytest.raises(OperationFailed, match="of type 99, which logctl does not know"):
+    with pytest.raises(OperationFailed, match="of type 99, which logctl does not support"):
         node.open()
     assert node.files() == before
 

@@ -59,7 +59,7 @@ def test_a_control_batch_of_apache_kafka_is_read_and_written_alike() -> None:
     [
         (value(1, 2), "cannot be read"),
         (value(), "cannot be read"),
-        (value(2, 2, 0), "in a frame of version 2"),
+        (value(2, 2, 0), "has frame version 2"),
         (value(1, 2, 0, 9), "cannot be read"),
         (bytes(build_batch([NewRecord(None, None, (), 0)])), "has no value"),
         (bytes(build_batch([NewRecord(b"\0", b"\0\0", (), 0)], control=True)), "control record cannot be read"),
@@ -75,9 +75,9 @@ def test_malformed_records_are_refused_with_a_reason(batch: bytes, reason: str) 
 @pytest.mark.parametrize(
     ("batch", "reason"),
     [
-        (value(1, 99, 0), "of type 99, which logctl does not know"),
+        (value(1, 99, 0), "of type 99, which logctl does not support"),
         (value(1, 0xC8, 1, 0), "of type 200"),
-        (value(1, 2, 7), "TopicRecord is written in version 7, but logctl reads only up to 0"),
+        (value(1, 2, 7), "TopicRecord is written in version 7, but logctl reads only up to version 0"),
     ],
 )
 def test_newer_records_are_passed_on_unchanged(batch: bytes, reason: str) -> None:

@@ -29,8 +29,8 @@ def test_a_single_voter_leads_at_once() -> None:
     quorum = Quorum(1)
     assert quorum.new_lines() == play(
         """
-        node 1 stands for election in epoch 1
-        node 1 leads epoch 1 from offset 0
+        node 1 stands for election in quorum epoch 1
+        node 1 leads quorum epoch 1 from metadata offset 0
         node 1 knows everything below 1 as committed
         """
     )
@@ -48,25 +48,25 @@ def test_the_voter_with_the_first_timeout_is_elected() -> None:
     quorum.deliver()
     assert quorum.new_lines() == play(
         """
-        node 1 starts a pre-vote after epoch 0
+        node 1 starts a pre-vote after quorum epoch 0
         1 -> 2 would you vote for me after epoch 0? my log ends at 0 in epoch 0
         1 -> 3 would you vote for me after epoch 0? my log ends at 0 in epoch 0
         2 -> 1 yes, epoch 0
-        node 1 stands for election in epoch 1
+        node 1 stands for election in quorum epoch 1
         3 -> 1 yes, epoch 0
         1 -> 2 vote for me in epoch 1? my log ends at 0 in epoch 0
-        node 2 joins epoch 1, whose leader it does not know
-        node 2 votes for node 1 in epoch 1
+        node 2 joins quorum epoch 1, whose leader is unknown
+        node 2 votes for node 1 in quorum epoch 1
         1 -> 3 vote for me in epoch 1? my log ends at 0 in epoch 0
-        node 3 joins epoch 1, whose leader it does not know
-        node 3 votes for node 1 in epoch 1
+        node 3 joins quorum epoch 1, whose leader is unknown
+        node 3 votes for node 1 in quorum epoch 1
         2 -> 1 yes, epoch 1
-        node 1 leads epoch 1 from offset 0
+        node 1 leads quorum epoch 1 from metadata offset 0
         3 -> 1 yes, epoch 1
         1 -> 2 I lead epoch 1
-        node 2 follows node 1 in epoch 1
+        node 2 follows node 1 in quorum epoch 1
         1 -> 3 I lead epoch 1
-        node 3 follows node 1 in epoch 1
+        node 3 follows node 1 in quorum epoch 1
         2 -> 1 understood, 1 leads epoch 1
         3 -> 1 understood, 1 leads epoch 1
         """
@@ -107,7 +107,7 @@ def test_a_candidate_with_a_shorter_log_is_not_elected() -> None:
     quorum.pass_time(4000)
     assert quorum.leader in (2, 3)
     assert quorum.logs[1].epochs == quorum.logs[2].epochs == quorum.logs[3].epochs
-    assert "node 1 is not elected after epoch 0" in quorum.new_lines()
+    assert "node 1 did not get a majority of votes to become quorum leader; its epoch is 0" in quorum.new_lines()
 
 
 def test_a_restarted_leader_follows_its_successor() -> None:
@@ -171,7 +171,8 @@ def test_a_leader_that_was_cut_off_resigns_and_follows_its_successor() -> None:
     quorum = elected()
     quorum.isolate(1)
     quorum.pass_time(4_500)
-    assert "node 1 resigns epoch 1: 2 of 3 voters have not fetched for 3000 ms" in quorum.new_lines()
+    resigned = "node 1 resigns as leader of quorum epoch 1: 2 of 3 voters have not fetched for 3000 ms"
+    assert resigned in quorum.new_lines()
     quorum.pass_time(3_000)
     assert quorum.leader in (2, 3)
     quorum.heal()
@@ -207,7 +208,7 @@ def test_after_an_orderly_stop_the_voter_with_the_longest_log_leads() -> None:
     assert quorum.leader == 3
     lines = quorum.new_lines().splitlines()
     assert "1 -> 3 I lead epoch 1 no longer; successors 3, 2" in lines
-    assert "node 3 leads epoch 2 from offset 2" in lines
+    assert "node 3 leads quorum epoch 2 from metadata offset 2" in lines
 
 
 def test_a_leader_is_elected_after_a_split_vote() -> None:
@@ -343,14 +344,15 @@ def test_an_observer_follows_the_reported_leader_and_does_not_count_for_commits(
     assert quorum.nodes[1].high_watermark == 1, "the observer has it, and no voter but the leader"
     assert quorum.logs[4].end_offset == 2
     quorum.pass_time(3_000)
-    assert "node 1 resigns epoch 1: 2 of 3 voters have not fetched for 3000 ms" in quorum.new_lines()
+    resigned = "node 1 resigns as leader of quorum epoch 1: 2 of 3 voters have not fetched for 3000 ms"
+    assert resigned in quorum.new_lines()
 
 
 def test_an_observer_without_a_leader_is_never_a_candidate() -> None:
     quorum = with_a_guest()
     quorum.isolate(4)
     quorum.pass_time(20_000)
-    assert quorum.new_lines() == "node 4 finds no leader after epoch 1"
+    assert quorum.new_lines() == "node 4 finds no quorum leader; its last known epoch is 1"
     assert isinstance(quorum.nodes[4].role, UnattachedState)
     quorum.heal()
     quorum.nodes[4].leader_reported(-1, 1, quorum.now_ms)
@@ -403,7 +405,7 @@ def test_a_leader_without_a_vote_leads_until_that_is_committed() -> None:
     quorum.collect(1)
     quorum.new_lines()
     quorum.deliver()
-    assert "node 2 leads epoch 2 from offset 2" in quorum.new_lines()
+    assert "node 2 leads quorum epoch 2 from metadata offset 2" in quorum.new_lines()
     quorum.pass_time(10_000)
     assert quorum.leader == 2
     assert (leader.epoch, leader.leader_id) == (1, -1), "it does not stand any more"

@@ -165,10 +165,10 @@ def test_the_election_state_has_the_directory_of_the_vote() -> None:
 @pytest.mark.parametrize(
     ("voter", "says"),
     [
-        (voter_of(2), "DUPLICATE_VOTER: Node 2 is already a voter with directory"),
+        (voter_of(2), "DUPLICATE_VOTER: Node 2 is already a voter with directory id"),
         (
             voter_of(2)._replace(directory_id=numbered_id(77)),
-            "DUPLICATE_VOTER: Node 2 is already a voter with directory",
+            "DUPLICATE_VOTER: Node 2 is already a voter with directory id",
         ),
         (voter_of(4)._replace(directory_id=bytes(16)), "INVALID_REQUEST: A voter needs a node id and a directory id"),
         (voter_of(4)._replace(addresses=()), "INVALID_REQUEST: Node 4 has no controller listener named CONTROLLER"),
@@ -197,7 +197,7 @@ def test_other_refusals() -> None:
     assert room.remove(7) == "VOTER_NOT_FOUND: Node 7 is not a voter"
     said = room.ask_change(lambda changes, done: changes.remove(CLUSTER_ID, follower, numbered_id(5), done))
     assert said is not None
-    assert said.startswith(f"VOTER_NOT_FOUND: Node {follower} is not a voter with directory")
+    assert said.startswith(f"VOTER_NOT_FOUND: Node {follower} is not a voter with directory id")
     assert room.add(4, at=follower) == "NOT_LEADER_OR_FOLLOWER: This node does not lead the metadata quorum"
     said = room.ask_change(lambda changes, done: changes.remove("elsewhere", follower, directory_of(follower), done))
     assert said == f"INCONSISTENT_CLUSTER_ID: This is cluster {CLUSTER_ID}, but the request is for cluster elsewhere"
@@ -217,7 +217,7 @@ def test_fixed_voters_move_to_the_log_once_all_have_registered() -> None:
 
     refusal = up()
     assert refusal is not None
-    assert "has not reported its directory and addresses yet" in refusal
+    assert "has not reported its directory id and addresses yet" in refusal
     for voter in room.voters:
         if voter != leader:
             own = voter_of(voter)

@@ -53,7 +53,7 @@ def change_topic(node: Node, *words: str) -> None:
 
 def assert_refuses_writes(node: Node, registry: RegistryProcess, cause: str, hint: str) -> None:
     """In the log, in the response and in `cluster health`."""
-    registry.wait_for_log("Writes are refused")
+    registry.wait_for_log("The registry refuses writes")
     wait_until(lambda: cause in registry.client.get("/v1/logctl/status").get("cause", ""), f"the status has {cause!r}")
     refusal = registry.client.send("PUT", "/config", {"compatibility": "FULL"})
     health = run_command("cluster", "health", "registry", "-b", node.address, "--registry", registry.url, "-o", "json")
@@ -207,7 +207,7 @@ def test_reads_go_on_while_the_cluster_is_away_and_a_write_waits_for_it(tmp_path
         registry.stop()
         assert stored(node, "_schemas") == []
         registry.start()
-        assert "Ids start at 1 again" in registry.log
+        assert "Schema ids start at 1 again" in registry.log
 
 
 def test_a_changed_or_trimmed_topic_refuses_writes_and_the_next_start(node: Node, topic: str, tmp_path: Path) -> None:
@@ -220,7 +220,7 @@ def test_a_changed_or_trimmed_topic_refuses_writes_and_the_next_start(node: Node
         assert_refuses_writes(node, registry, "was trimmed", "logctl schema export")
         assert registry.client.get("/subjects") == ["s"]
         registry.stop()
-        with pytest.raises(AssertionError, match="ids of its schemas would be given again"):
+        with pytest.raises(AssertionError, match="would reuse these ids for different schemas"):
             registry.start()
 
 
@@ -241,10 +241,10 @@ def test_instances_apply_the_writers_level_and_share_its_status(node: Node, topi
         RegistryProcess(tmp_path, node.address, *options, "--compatibility", "NONE") as other,
     ):
         assert other.client.get("/config") == {"compatibilityLevel": "BACKWARD"}
-        assert "--compatibility BACKWARD applies instead of NONE" in other.log
+        assert "--compatibility BACKWARD, which applies instead of this instance's NONE" in other.log
         settles(lambda: other.client.get("/v1/logctl/status"), {"writable": True})
         writer.kill()
-        assert f"{writer.url} gives no status" in other.client.get("/v1/logctl/status")["cause"]
+        assert f"{writer.url} did not report its status" in other.client.get("/v1/logctl/status")["cause"]
         change_topic(node, "alter", topic, "--partitions", "2")
         assert_refuses_writes(node, other, "has 2 partitions", "logctl schema export")
 
@@ -260,7 +260,7 @@ def test_nothing_is_written_while_another_kind_of_registry_has_the_group(
             assert (refusal.code, "not a logctl registry" in refusal.body["message"]) == (50004, True)
             assert (registry.client.get("/subjects"), stored(node, topic)) == ([], [])
             other.leave(Deadline(60))
-            registry.wait_for_log("This instance is the writer")
+            registry.wait_for_log("This instance is elected to handle the registry's writes")
             assert registry.client.register("s", A) == 1
 
 

@@ -49,7 +49,7 @@ def test_secured_instances_on_a_secured_cluster_forward_with_the_clients_login(t
                 with pytest.raises(AssertionError, match=f"login needs {missing}"):
                     RegistryProcess(tmp_path, node.login_address, *options, env=secrets).__enter__().kill()
         with RegistryProcess(tmp_path, node.login_address, *options, env=secrets) as writer:
-            writer.wait_for_log("This instance is the writer")
+            writer.wait_for_log("This instance is elected to handle the registry's writes")
             with RegistryProcess(
                 tmp_path, node.login_address, *options, "--login", "guest=env:APP", env=secrets
             ) as other:

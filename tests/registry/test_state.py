@@ -151,7 +151,7 @@ def test_a_start_on_a_trimmed_topic_is_refused_or_warns_and_has_the_highest_id()
         for start in range(max(1, len(log) - 6), len(log) + 1):
             trimmed = replayed(log[start:])
             try:
-                assert f"New ids start at {state.highest_id + 1}" in check_content(trimmed, "t", start, 0)
+                assert f"New schema ids start at {state.highest_id + 1}" in check_content(trimmed, "t", start, 0)
                 outcomes.add("warned")
             except UnsuitableTopic:
                 outcomes.add("refused")

@@ -29,7 +29,7 @@ def test_a_job_that_never_ends_delays_no_other_job_and_no_stop() -> None:
 
 @pytest.mark.parametrize(
     ("job", "timeout_s", "message"),
-    [((time.sleep, 3600), 0.5, "longer than the limit of 0.5 s"), ((os._exit, 3), 60, "ended with code 3")],
+    [((time.sleep, 3600), 0.5, "longer than the limit of 0.5 s"), ((os._exit, 3), 60, "ended with exit code 3")],
 )
 def test_a_worker_is_replaced_after_a_timeout_or_a_crash(job: tuple, timeout_s: float, message: str) -> None:
     with closing(WorkerProcesses(timeout_s)) as workers:

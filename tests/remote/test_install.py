@@ -153,7 +153,7 @@ def test_an_upgrade_restarts_the_node_and_has_a_way_back(machine: Machine, tmp_p
     assert done.code == 0, done.err
     assert files_of(machine) == {**before, "logctl": newer.read_bytes()}
     assert pid.read_text() != first_pid
-    assert "already run this version" in run_command(*upgrade, str(newer)).err
+    assert "already run the requested version" in run_command(*upgrade, str(newer)).err
     undone = run_command("audit", "undo", "last", "-y")
     assert (undone.code, files_of(machine)) == (0, before), undone.err
 
@@ -162,7 +162,7 @@ def test_an_upgrade_restarts_the_node_and_has_a_way_back(machine: Machine, tmp_p
     broken.write_bytes(b"#!/usr/bin/env python3\n" + broken.read_bytes())
     failed = run_command(*upgrade, str(broken))
     assert (failed.code, files_of(machine)) == (1, before)
-    assert "started again with its previous program" in failed.err
+    assert "started again with its previous engine and version" in failed.err
     assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
 
     with KillableCommands() as commands:

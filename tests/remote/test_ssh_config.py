@@ -64,7 +64,7 @@ def test_included_files_are_read(folder: Path) -> None:
 
 def test_a_file_that_makes_no_sense_is_named(folder: Path) -> None:
     (folder / "config").write_text("Host a\n  Port many\n")
-    with pytest.raises(UsageError, match=r"~/.ssh/config cannot be applied to a: .*'many'"):
+    with pytest.raises(UsageError, match=r"~/.ssh/config cannot be applied to host a: .*'many'"):
         hosts_with("      a:\n")
 
 

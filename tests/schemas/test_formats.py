@@ -29,7 +29,7 @@ def record(*names):
         ('{"a":\n1e999}', "line 2: the number 1e999 is out of range"),
         ('{"a": NaN}', "line 1: the number NaN"),
         ('{"a": ' + "9" * 5000 + "}", "out of range"),
-        ('{"a":\n"\\ud800"}', "line 2: a string has half of a surrogate pair"),
+        ('{"a":\n"\\ud800"}', "line 2: a JSON string has half of a UTF-16 surrogate pair"),
         ('"\ud800"', "line 1: the schema is not valid Unicode"),
     ],
     ids=lambda value: ascii(value[:20]),
@@ -48,9 +48,11 @@ def test_the_deepest_allowed_schema_is_parsed_normalized_and_compared(schema_typ
 
 def test_references_are_checked():
     number, text = parse("AVRO", '"int"'), parse("AVRO", '"string"')
-    with pytest.raises(InvalidSchema, match="the reference a has the type AVRO, not JSON"):
+    with pytest.raises(
+        InvalidSchema, match="the schema reference a has the type AVRO, but the referring schema has the type JSON"
+    ):
         parse("JSON", "{}", [("a", number)])
-    with pytest.raises(InvalidSchema, match="two references have the name a"):
+    with pytest.raises(InvalidSchema, match="two references to different schemas have the name a"):
         parse("AVRO", '"int"', [("a", number), ("a", text)])
     many = parse("AVRO", '"int"', [(str(index), number) for index in range(1000)])
     with pytest.raises(InvalidSchema, match="more than 1000 direct and indirect references"):

@@ -43,7 +43,7 @@ def reasons(reader, writer):
 @pytest.mark.parametrize(
     ("document", "message"),
     [
-        ([], "#: a schema is an object or a boolean"),
+        ([], "#: a JSON schema must be an object or a boolean"),
         (having(a={"type": "text"}), "#/properties/a/type: 'text' is not one of"),
         (having(a="string"), "#/properties: a: 'string' is not of type"),
         ({"oneOf": [TEXT, {"minLength": -1}]}, "#/oneOf/1/minLength: -1 is less than"),
@@ -55,11 +55,11 @@ def reasons(reader, writer):
         (having(a={"pattern": "("}), '#/properties/a: the pattern "\\(" is invalid'),
         (having(a={"$ref": "#/definitions/gone"}), r"#/properties/a/\$ref: .* is not in this schema"),
         ({"$ref": "#/components/a", "components": {"a": {"type": 1}}}, "#/components/a/type"),
-        ({"$ref": "#/title", "title": "t"}, "#/title: a schema is an object"),
+        ({"$ref": "#/title", "title": "t"}, "#/title: a JSON schema must be an object"),
         ({"dependencies": {"a": ["b", *({"n": n} for n in range(20_000))]}}, "#/dependencies: a: "),
         ({"anyOf": [{}] * 20_000}, "more than 20000 subschemas"),
-        ({"$id": "a" * 3000, "not": {"$id": "b" * 3000}}, "#/not: this id and the enclosing ids"),
-        ({"anyOf": [TEXT, {"$ref": "#"}]}, "leads back here"),
+        ({"$id": "a" * 3000, "not": {"$id": "b" * 3000}}, "#/not: the ids of this subschema and its enclosing"),
+        ({"anyOf": [TEXT, {"$ref": "#"}]}, "leads back to this subschema"),
     ],
 )
 def test_an_invalid_schema_is_refused_with_its_path(document, message):
@@ -79,7 +79,7 @@ def test_a_ref_is_never_fetched_or_read(tmp_path):
         server.setblocking(False)
         url = f"http://127.0.0.1:{server.getsockname()[1]}/a.json"
         for target in (url, (tmp_path / "a.json").as_uri(), str(tmp_path / "a.json")):
-            with pytest.raises(InvalidSchema, match="no URL or file is read"):
+            with pytest.raises(InvalidSchema, match="logctl fetches no URL or file"):
                 schema({"$ref": target})
         assert schema({"$schema": url, **TEXT}).validator.is_valid("a")
         with pytest.raises(BlockingIOError):

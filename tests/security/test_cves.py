@@ -50,7 +50,7 @@ def settings(given):
 
 
 def test_scram_does_not_act_as_another_user():
-    with pytest.raises(ValueError, match="the authorization id names another user"):
+    with pytest.raises(ValueError, match="the SCRAM authorization id differs from the user name"):
         scram_server().respond(b"n,a=admin,n=ann,r=abc", 0)
 
 
@@ -59,7 +59,7 @@ def test_scram_takes_only_the_nonce_of_its_own_exchange():
     first, final = begun(server)
     other.respond(first, 0)
     for receiver, message in ((other, final), (server, final.replace(b",r=", b",r=x"))):
-        with pytest.raises(ValueError, match="does not belong to this exchange"):
+        with pytest.raises(ValueError, match="is malformed or has the wrong nonce"):
             receiver.respond(message, 0)
     server.respond(final, 0)
     assert server.result.user == "ann"

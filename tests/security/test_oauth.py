@@ -98,14 +98,14 @@ def test_keys_outlast_an_outage_and_follow_a_rotation(provider, keys):
     old = provider.token("ann")
     provider.rotate()
     provider.is_down = True
-    with pytest.raises(LoginFailed, match="unknown key"):
+    with pytest.raises(LoginFailed, match="key that is not in the identity provider's key set"):
         log_in(keys, provider.token("ann"))
     settles(lambda: keys.refresh_if_due() or "503" in keys.failure, True)
     assert log_in(keys, old).user == "ann"
     provider.is_down = False
     settles(lambda: keys.refresh_if_due() or keys.failure, "")
     assert log_in(keys, provider.token("ann")).user == "ann"
-    with pytest.raises(LoginFailed, match="unknown key"):
+    with pytest.raises(LoginFailed, match="key that is not in the identity provider's key set"):
         log_in(keys, old)
 
 

@@ -54,8 +54,8 @@ def test_no_two_conversations_begin_alike() -> None:
     [
         (b"r=someone-else,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "does not extend the client's nonce"),
         (b"r=rOprNGfwEbeRWgbNEkqO,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "does not extend the client's nonce"),
-        (SERVER_FIRST.replace(b"i=4096", b"i=999999999"), "asks for 999999999 iterations"),
-        (SERVER_FIRST.replace(b"i=4096", b"i=-1"), "asks for -1 iterations"),
+        (SERVER_FIRST.replace(b"i=4096", b"i=999999999"), "count 999999999 is not between"),
+        (SERVER_FIRST.replace(b"i=4096", b"i=-1"), "count -1 is not between"),
         (SERVER_FIRST.replace(b"i=4096", b"i=4095"), "4095 SCRAM iterations, and fewer than 4096 are not safe"),
         (SERVER_FIRST.replace(b"s=W22", b"s=*22"), "not valid base64"),
         (b"\xff\xfe", "not text"),

@@ -86,8 +86,8 @@ def test_a_new_version_replaces_all_files_and_names_the_workers_to_restart(home:
 
 
 REFUSED = {
-    "parent": (zipped({"a.jar": JAR, "../../../../outside": b""}), "leads out of the plugin's folder"),
-    "parent in a tar": (tarred({"a/../../../../../outside": b""}), "leads out of the plugin's folder"),
+    "parent": (zipped({"a.jar": JAR, "../../../../outside": b""}), "points outside the plugin's folder"),
+    "parent in a tar": (tarred({"a/../../../../../outside": b""}), "points outside the plugin's folder"),
     "symbolic link": (tarred({"link": b""}, tarfile.SYMTYPE), "is a link or a device"),
     "hard link": (tarred({"link": b""}, tarfile.LNKTYPE), "is a link or a device"),
     "no jar": (zipped({"README": b""}), "contains no jar"),
@@ -108,7 +108,7 @@ def test_a_refused_archive_leaves_the_installed_plugin_as_it_was(tmp_path: Path,
 
 def test_absolute_paths_and_oversized_content_are_refused(tmp_path: Path) -> None:
     Path("absolute.tgz").write_bytes(tarred({str(tmp_path / "outside"): b""}))
-    with pytest.raises(UsageError, match="leads out"):
+    with pytest.raises(UsageError, match="points outside"):
         unpack(Path("absolute.tgz"), tmp_path / "files")
     Path("large.zip").write_bytes(zipped({"a": bytes(600_000), "b": bytes(600_000)}))
     with pytest.raises(UsageError, match="unpacks to more than 1 MiB"):
@@ -118,7 +118,7 @@ def test_absolute_paths_and_oversized_content_are_refused(tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (["mysql"], "one of file, postgres, jdbc"),
+        (["mysql"], "a known plugin (file, postgres, jdbc"),
         (["a:b"], "nor Maven coordinates"),
         (["a:b:${env.HOME}"], "nor Maven coordinates"),
         (["file", "--name", "../x"], "cannot be the name of a plugin"),

@@ -39,7 +39,8 @@ def test_the_exporter_starts_without_its_cluster_and_follows_it(folder: Path, tm
     assert get(url, "/ready")[0] == 503
     last_success_s = gone.value("logctl_exporter_last_success_timestamp_seconds", part="offsets")
     assert last_success_s == back.value("logctl_exporter_reading_timestamp_seconds")
-    assert re.findall(r"Part offsets is (\w+)", log_of("metrics")) == ["incomplete", "complete", "incomplete"]
+    logged = re.findall(r"The offsets metrics are (\w+)", log_of("metrics"))
+    assert logged == ["incomplete", "complete", "incomplete"]
     assert run_command("service", "stop", "metrics", *PATIENT).code == 0
     assert states() == {}
 
@@ -80,7 +81,7 @@ def test_missing_rights_leave_out_their_parts(folder: Path, tmp_path: Path) -> N
     metrics = Scrape(done.out)
     incomplete = {sample.labels["part"] for sample in metrics.select("logctl_exporter_complete") if not sample.value}
     assert (done.code, incomplete) == (4, {"time_lag", "sizes", "health"})
-    assert "sizes: log directories of broker 1: CLUSTER_AUTHORIZATION_FAILED" in done.err
+    assert "sizes: cannot describe the log directories of broker 1: CLUSTER_AUTHORIZATION_FAILED" in done.err
     assert metrics.value("kafka_consumergroup_lag_sum", consumergroup="billing") == 1
     assert not [name for name in metrics.kinds if name.endswith(("lag_seconds", "_bytes"))]
     assert metrics.select("logctl_health_verdict") == []

@@ -134,7 +134,7 @@ def test_a_query_has_the_figures_of_the_shell_until_it_is_terminated(site: Monit
 def test_a_mirror_is_not_ready_and_has_no_lag_while_its_source_is_away(site: MonitoredSite) -> None:
     address = site.endpoints["mirror"]
     site.pair.source.node.kill()
-    wait_for_readiness(address, 503, "the source does not answer")
+    wait_for_readiness(address, 503, "the source cluster does not answer")
     assert scrape(address).select("logctl_mirror_lag_offsets") == []
     site.pair.source.node.start()
     wait_for_readiness(address, 200)

@@ -123,7 +123,7 @@ def test_the_watch_follows_a_topic_that_is_changed_deleted_and_created_again(add
 
     policy, topic = ("config", "set", "--topic", "w-offset"), "the offset topic w-offset"
     create = "topic", "create", "w-offset", "--config"
-    uncompacted = f"{topic} has cleanup.policy=compact,delete, and is no longer only compacted"
+    uncompacted = f"{topic} has cleanup.policy=compact,delete, but Connect needs cleanup.policy=compact"
     change(*create, "cleanup.policy=compact,delete", expected=uncompacted)
     change(*policy, "cleanup.policy=compact", expected=None)
     change("topic", "delete", "w-offset", expected=f"{topic} was deleted")
@@ -191,7 +191,7 @@ def test_a_crashed_jvm_is_restarted_and_no_jvm_outlives_its_supervisor(address: 
     services.signal_service(service_named("connect"), signal.SIGKILL)
     wait_until(lambda: not is_alive(jvm_pids("connect")[1]), "the end of the JVM")
     wait_for_states(connect="died")
-    assert "had died" in run_command("service", "stop", "connect").err
+    assert "had already ended unexpectedly" in run_command("service", "stop", "connect").err
     assert states() == {}
 
 

@@ -91,4 +91,4 @@ def test_a_long_and_damaged_history_is_shortened(history_file):
 def test_the_prompt_goes_on_without_a_history_that_cannot_be_written(history_file, capsys):
     history_file.mkdir(parents=True)
     PrivateHistory().store_string("SELECT 1;")
-    assert capsys.readouterr().err.count("the history of the prompt is not saved") == 1
+    assert capsys.readouterr().err.count("the statement history of the SQL prompt is not saved") == 1

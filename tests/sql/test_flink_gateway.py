@@ -138,7 +138,7 @@ def test_a_password_goes_only_to_loopback_or_through_tls(monkeypatch: pytest.Mon
         (("engine", "install", "flink", "--version", "1.20.0"), "only Apache Flink"),
         (("engine", "install", "flink", "--kafka-home", "."), "--kafka-home is for Apache Kafka"),
         (("flink", "run", "--heap", "lots"), "--heap lots is not a size"),
-        (("flink", "run", "-c", "parallelism"), "is not a setting"),
+        (("flink", "run", "-c", "parallelism"), "does not have the form name=value"),
         (("flink", "run", "-c", "rest.bind-address=127.0.0.2"), "listens on loopback only"),
     ],
 )

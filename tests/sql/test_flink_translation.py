@@ -53,9 +53,9 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
     [
         ("STREAM r AS SELECT n FROM csv", "the value format DELIMITED of CSV"),
         ("STREAM r WITH (VALUE_FORMAT='DELIMITED') AS SELECT id, n FROM s", "the value format DELIMITED of R"),
-        ("TABLE r AS SELECT id, n FROM w", "reading W, whose keys have windows,"),
+        ("TABLE r AS SELECT id, n FROM w", "reading W, which has windowed keys,"),
         ("STREAM r AS SELECT id, t FROM s", "the type TIME"),
-        ("STREAM r AS SELECT id, times FROM s", "a DATE inside the type ARRAY"),
+        ("STREAM r AS SELECT id, times FROM s", "the type DATE inside the type ARRAY"),
         ("STREAM r AS SELECT id, MASK(customerid) AS c FROM s", "the function MASK"),
         ("STREAM r AS SELECT id, TIMESTAMPTOSTRING(ROWTIME, 'HH', 'CET') AS c FROM s", "TIMESTAMPTOSTRING with 3"),
         ("STREAM r AS SELECT id, n FROM s WHERE id LIKE customerid", "LIKE with a pattern that is not a literal"),
@@ -88,7 +88,7 @@ def test_a_source_has_the_used_fields_in_each_likely_spelling_and_starts_at_the_
 def test_a_field_inside_an_array_needs_one_spelling() -> None:
     text = "STREAM r AS SELECT id, parts FROM s"
     assert "`parts` ARRAY<ROW<`partNo` INT>>" in program(text, b'{"parts": [{"partNo": 1}]}').definitions[0]
-    with pytest.raises(UsageError, match="spelled both partNo and partno"):
+    with pytest.raises(UsageError, match=r"spelled both partNo and partno"):
         program(text, b'{"parts": [{"partNo": 1}, {"partno": 2}]}')
 
 
@@ -156,15 +156,15 @@ def test_a_question_has_the_columns_of_duckdb_and_reads_only_the_used_fields() -
         ("SELECT n FROM t USING SAMPLE 5", "SAMPLE in SELECT"),
         ("SELECT n FROM t LIMIT 10%", "in LIMIT"),
         ("SELECT n FROM t ORDER BY n OFFSET 1", "OFFSET without LIMIT"),
-        ("SELECT n FROM t ORDER BY ALL", "ALL in this place"),
+        ("SELECT n FROM t ORDER BY ALL", "this use of the keyword ALL"),
         ("SELECT max(n, 3) FROM t", "in MAX"),
         ("SELECT n FROM t GROUP BY ROLLUP (n)", "ROLLUP"),
         ("SELECT a.n FROM t a ANTI JOIN t b ON a.n = b.n", "ANTI JOIN"),
         ("SELECT * FROM latest(t)", "in FROM"),
         ("SELECT * FROM read_csv('x.csv')", "in FROM"),
         ("SELECT _headers FROM t", "the column _headers"),
-        ("SELECT a FROM t", "the column a, whose field has an ambiguous name"),
-        ("SELECT a_1 FROM t", "the column A_1, whose field has an ambiguous name"),
+        ("SELECT a FROM t", "the column a, whose record field has a name that is ambiguous in SQL"),
+        ("SELECT a_1 FROM t", "the column A_1, whose record field has a name that is ambiguous in SQL"),
         ("SELECT * FROM names", "a pull query on the table NAMES"),
     ],
 )

@@ -195,7 +195,7 @@ def test_delimited_values_need_one_field_for_each_column(database):
     relation = relation_of({"A": "VARCHAR", "B": "INTEGER"}, value_format="DELIMITED")
     rows, unreadable = decoded(database, relation, [b'"x""y",1\r\n', b",", b'"",2', b"a,1,2", b'"a"b,1', b"a,x"])
     assert rows == [('x"y', 1), (None, None), ("", 2)]
-    assert unreadable == UnreadableRecords(3, 0, 3, "the value has 3 delimited fields, not 2")
+    assert unreadable == UnreadableRecords(3, 0, 3, "the value has 3 delimited fields instead of the declared 2")
 
 
 @pytest.mark.parametrize(("key_format", "key"), [("KAFKA", b"ann"), ("JSON", b'"ann"')])
@@ -207,7 +207,7 @@ def test_a_windowed_key_ends_with_the_start_of_its_window(database, key_format, 
     keys = [record.key, b"short", None]
     rows, unreadable = decoded(database, relation, [record.value] * 3, keys, select="K, WINDOWSTART, WINDOWEND")
     assert rows == [("ann", 60_000, 60_500)]
-    assert unreadable == UnreadableRecords(2, 0, 1, "the key does not end with the start of a window")
+    assert unreadable == UnreadableRecords(2, 0, 1, "the key does not end with a window's start timestamp")
 
 
 @pytest.mark.parametrize(
@@ -246,7 +246,7 @@ def test_a_record_without_a_timestamp_is_unreadable(database):
         (relation_of({"A": "BLOB", "B": "BLOB"}, value_format="KAFKA"), "KAFKA holds a single column, not 2: A, B"),
         (relation_of({"A": "DATE[]"}, value_format="DELIMITED"), "DELIMITED cannot hold the column A"),
         (relation_of({"A": "DATE"}, {"K": "BLOB"}, key_format="NONE"), "NONE cannot hold the column K"),
-        (relation_of({"A B": "DATE"}, value_format="AVRO"), "AVRO cannot hold a field with the name A B"),
+        (relation_of({"A B": "DATE"}, value_format="AVRO"), "AVRO does not allow the field name A B"),
         (relation_of({"A": "DATE[][]"}, value_format="PROTOBUF"), "PROTOBUF cannot hold the type DATE"),
         (relation_of({"A": "MAP(INTEGER, DATE)"}), "cannot have a column of the type MAP"),
     ],

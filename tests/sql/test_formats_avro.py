@@ -122,7 +122,7 @@ def test_a_block_with_its_size_is_read():
 def test_a_count_of_items_without_bytes_is_refused_at_once():
     compiled, _ = readers({"type": "array", "items": "null"})
     assert compiled(zigzag(2) + b"\0") == [None, None]
-    assert "too many values" in outcome(compiled, zigzag(2**60) + b"\0")
+    assert "more values than logctl's safety limit" in outcome(compiled, zigzag(2**60) + b"\0")
 
 
 def test_recursive_types_and_unions_of_several_types_are_json():

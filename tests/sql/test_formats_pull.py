@@ -141,7 +141,7 @@ def test_a_mask_may_spell_a_field_as_sql_shows_it(operator, counts, emit):
 
 def test_a_function_of_ksql_in_a_question_is_explained(operator, counts):
     said = operator.sql("SELECT TIMESTAMPTOSTRING(ROWTIME, 'HH:mm') FROM counts", code=2).err
-    assert "TIMESTAMPTOSTRING is a function of KSQL" in said
+    assert "TIMESTAMPTOSTRING is a KSQL function" in said
     assert "KSQL" not in operator.sql("SELECT nothing_like_it(n) FROM counts", code=2).err
     assert asked(operator, "SELECT strftime(epoch_ms(ROWTIME), '%H:%M') FROM counts LIMIT 1")[0] == [("00:00",)]
 
@@ -156,9 +156,10 @@ def test_a_declaration_is_repeated_after_its_schema_has_evolved(node, operator):
         flags = "--registry", registry.url, "-o", "csv"
         registry.register("evolved-value", schema({"name": "name"}))
         operator.sql(f"{create('early', '')}; INSERT INTO early VALUES ('a', 'x')", *flags)
-        assert "keeps its columns" not in operator.sql(create("early", ""), *flags).err
+        assert "keeps its existing columns" not in operator.sql(create("early", ""), *flags).err
         registry.register("evolved-value", schema({"name": "long", "aliases": ["name"]}, {"name": "e", "default": "d"}))
-        assert "stream EARLY keeps its columns, and the latest" in operator.sql(create("early", ""), *flags).err
+        warning = "stream EARLY keeps its existing columns, which differ from"
+        assert warning in operator.sql(create("early", ""), *flags).err
         for other in (create("early", "").replace("k STRING", "k INT"), create("early", ", e STRING")):
             assert "with another definition" in operator.sql(other, *flags, code=1).err
         operator.sql(create("later", ""), *flags)  # aliases and defaults are not applied

@@ -102,6 +102,6 @@ def test_values_that_are_masked_whole_are_counted(target, stream):
     rows, [notice], _ = answered(*question, declared=lambda name: stream)
     assert rows == [(1,), (None,), (None,)]
     assert "2 records could not be read" in notice
-    assert "offset 1: the value is masked whole" in notice
-    with pytest.raises(OperationFailed, match="masked whole"):
+    assert "offset 1: the whole value is masked" in notice
+    with pytest.raises(OperationFailed, match="whole value is masked"):
         answered(*question, declared=lambda name: stream, strict=True)

@@ -88,7 +88,7 @@ def test_names_that_no_column_can_have_get_a_number(database):
     fields, rows, _ = read(database, values, (), needs_all=True)
     assert [column.name for column in fields.needed_columns()] == ["id", "_key_1", "_1", "a\"'/~b", "_2"]
     assert rows == [(1, None, None, None, None), (None, "k", 3, 4, 5)]
-    assert "field '_key' is the column _key_1" in fields.remarks()[0]
+    assert "field '_key' is read as column _key_1" in fields.remarks()[0]
 
 
 @pytest.mark.parametrize("names", [("ab",), ("AB",), ("aB", "ab")])
@@ -98,7 +98,7 @@ def test_spellings_of_a_field_are_one_column(database, names, values):
     fields, rows, _ = read(database, written, names)
     assert rows == [(value,) for value in values]
     [remark] = fields.remarks()
-    assert "'ab', 'Ab', 'AB' differ only by case and are one column; read" in remark
+    assert "'ab', 'Ab', 'AB' differ only by case and are read as one column; read" in remark
 
 
 def test_a_record_with_two_spellings_is_reported(database):

@@ -87,7 +87,7 @@ def test_bytes_that_are_no_text_and_repeated_headers_are_kept(session, address):
     found, notices = answered(session, """SELECT _key, _value, _headers, _header_list[1].value FROM "raw.bytes-1" """)
     assert found == [("\\x00" * 7 + "\\xFF", "café", {"h": "2"}, "1")]
     assert len(notices) == 1
-    assert "repeated name" in notices[0]
+    assert "repeated header" in notices[0]
 
 
 @pytest.mark.parametrize(
@@ -182,7 +182,7 @@ def test_a_name_means_the_same_in_each_case_and_whatever_is_fetched(session, add
         text = f"SELECT sum({name}), max(_value ->> 'Amount') FROM {topic} WHERE {condition}"
         found, [notice] = answered(session, text)
         assert found == [(3, "1")]
-        assert "are one column" in notice
+        assert "are read as one column" in notice
 
 
 def test_an_open_transaction_is_reported_where_it_holds_back_records(session, address):
@@ -222,7 +222,7 @@ def test_latest_has_the_last_value_of_each_key(session, address):
     fill(address, "state", [*written, (b"c", b'{"n": 5}'), (None, b'{"n": 6}')], partitions=2)
     found, [notice] = answered(session, "SELECT _key, n FROM latest(state) ORDER BY 1")
     assert found == [("a", 3), ("c", 5)]
-    assert "without a key: 1" in notice
+    assert "left out 1 record without a key" in notice
     assert answered(session, "SELECT n FROM latest('state') s WHERE s._offset = 0")[0] == []
     assert answered(session, "SELECT _key, n FROM latest(state) ORDER BY 2", masks=("key",))[0] == [
         ("***", 3), ("***", 5),

@@ -212,7 +212,7 @@ def test_the_status_names_the_paused_writer_that_holds_a_query_back(topics: SqlT
     case.send("U", [7])
     case.send("S", [10])
     with SqlServiceProcess(tmp_path, topics.address):
-        assert f"query {table.id}, which writes topic" in topics.wait_for(join, state="waiting").problem
+        assert f"query {table.id}, which writes the input topic" in topics.wait_for(join, state="waiting").problem
         status = topics.wait_for(table, state="waiting")
         assert status.problem.endswith("is paused")
         assert f"logctl query resume {copy.id}" in status.advice

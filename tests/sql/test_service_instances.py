@@ -46,7 +46,7 @@ def test_a_standby_takes_over_from_a_paused_instance_and_hands_back(tmp_path: Pa
                 successor = topics.wait_for(query, state="running", read=40).instance
                 assert successor != instance
                 old.resume()
-                old.wait_for_log(f"Instance {successor} runs the queries")
+                old.wait_for_log(f"Instance {successor} is elected to run all continuous queries")
                 new.stop()
             topics.produce(ORDERS[40:])
             topics.wait_for(query, state="running", read=len(ORDERS), instance=instance)

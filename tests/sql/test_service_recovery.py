@@ -248,7 +248,7 @@ def test_aggregates_of_a_join_are_rebuilt_unless_a_row_came_after_its_partner(ca
     assert case.results() == [("x", 1), ("x", 2)]
     case.send(case.t, "a=y", second=1)
     case.run_until(4, "second")
-    assert "the join now gives other rows" in case.failure("third")
+    assert "replaying the join gives different rows" in case.failure("third")
 
 
 def test_lost_offsets_are_restored_from_current_state_and_never_start_the_query_again(case_of) -> None:

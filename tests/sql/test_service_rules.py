@@ -151,7 +151,7 @@ def test_the_topics_count_as_a_services_state(topic: str) -> None:
         ("sql run -b 127.0.0.1:1 --session-timeout 1h", "--session-timeout must be between"),
         ("sql run -b 127.0.0.1:1 --idle-after soon", "soon"),
         ("sql run -b 127.0.0.1:1 --registry ftp://127.0.0.1", "not a valid schema registry URL"),
-        ("sql run -b 127.0.0.1:1 -X logctl.mask=key", "copies records without masks"),
+        ("sql run -b 127.0.0.1:1 -X logctl.mask=key", "copies records unmasked"),
         ("up --with sql:8088", "the service sql has no port"),
     ],
 )

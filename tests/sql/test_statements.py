@@ -115,7 +115,7 @@ def test_the_same_definitions_are_no_change_and_other_definitions_are_refused(op
     assert not again.json["changed"]
     other = LARGE.replace("> 4", "> 5")
     assert "stream LARGE already exists, with another definition" in operator.sql(other, code=1).err
-    assert "keeps its definition" in operator.sql(other.replace("STREAM", "STREAM IF NOT EXISTS")).err
+    assert "statement defines it differently" in operator.sql(other.replace("STREAM", "STREAM IF NOT EXISTS")).err
     assert operator.definitions().queries == before
 
 
@@ -144,7 +144,7 @@ def test_a_result_with_fewer_replicas_than_its_source_is_a_warning(operator, mon
     assert "too few brokers" not in operator.apply(TOTALS).err
     monkeypatch.setattr(Topic, "replication_factor", 3)  # as if two brokers were down
     said = operator.run("query", "apply", LARGE, "--dry-run")
-    assert "topic LARGE gets 1 replica, and its source orders has 3" in said.out + said.err
+    assert "topic LARGE gets only 1 replica instead of the 3 of its source topic orders" in said.out + said.err
     assert "reassign execute --replication-factor LARGE=3" in said.out + said.err
 
 
@@ -382,14 +382,14 @@ def test_a_stopped_query_is_restarted_under_a_new_id(operator) -> None:
     assert restart("committed")[0] == (2, 0)
     operator.run("topic", "trim", "orders:0", "--before-offset", "5", "-y")
     offsets, said = restart("committed")
-    assert (offsets, "no longer has 3 offsets" in said) == ((5, 0), True)
+    assert (offsets, "skips 3 unread offsets" in said) == ((5, 0), True)
     assert [restart(start)[0] for start in ("latest", "earliest")] == [(6, 0), (5, 0)]
 
 
 def test_an_unreadable_query_is_reported_and_can_be_terminated(operator) -> None:
     operator.apply(ORDERS)
     operator.produce(DEFINITIONS_TOPIC, 'query:NEWER|{"version": 2}')
-    assert "has version 2" in operator.run("query", "list", code=4).err
+    assert "has format version 2" in operator.run("query", "list", code=4).err
     assert "SQL definitions cannot be read" in operator.run("cluster", "health", code=1).out
     assert "query terminate NEWER" in operator.sql("DROP STREAM orders", "-y", code=1).err
     operator.run("query", "terminate", "NEWER", "-y")
@@ -508,7 +508,7 @@ def test_health_reports_stopped_queries(operator, monkeypatch) -> None:
     operator.apply(ORDERS, TOTALS)
     operator.report("TOTALS", "running", late=3, failed_rows=2)
     [finding] = [finding for finding in health(operator)["findings"] if finding["check"] == "sql"]
-    sentence = "the query has left out 3 late records and has counted 2 failed rows"
+    sentence = "the query has skipped 3 late records and has counted 2 failed rows"
     assert (finding["severity"], finding["sentence"]) == ("info", sentence)
     operator.report("TOTALS", "failed", problem="the state is lost", advice="restart it")
     [cause] = health(operator, code=1)["causes"]
@@ -526,7 +526,7 @@ def test_a_watermark_far_ahead_of_the_clock_is_a_warning_for_windows(operator) -
     operator.report("TOTALS", "running", watermark_ms=in_2099_ms)
     assert "the watermark is ahead of the clock by" in operator.listed("totals")[0]["problem"]
     [cause], query_id = health(operator, code=1)["causes"], operator.query("TOTALS").id
-    assert cause["title"] == f"Query {query_id} drops current records"
+    assert cause["title"] == f"Query {query_id} drops new records as late"
     assert f"logctl query restart {query_id} --from latest" in cause["hint"]
 
 

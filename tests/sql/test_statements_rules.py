@@ -56,7 +56,7 @@ def test_a_record_of_a_later_version_is_unreadable_until_it_is_replaced() -> Non
     definitions, (key, value) = defined(A), relation_record(A)
     definitions.apply(key, value.replace(b'"version":1', b'"version":2'))
     assert definitions.relations == {}
-    with pytest.raises(OperationFailed, match="has version 2"):
+    with pytest.raises(OperationFailed, match="has format version 2"):
         apply_edit(definitions, DefinitionEdit((A,)))
     definitions.apply(key, None)
     assert definitions.unreadable == {}

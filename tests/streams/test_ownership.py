@@ -39,7 +39,7 @@ def test_a_name_gives_the_role_and_the_possible_applications(topic, role, ids):
 def test_the_longest_id_with_a_group_owns_a_topic():
     assert owner("orders-v2-counts-changelog", {"orders-v2": []}) == TopicOwner("orders-v2")
     found = owner("orders-v2-counts-changelog", {"orders": [], "orders-v2": []})
-    assert found == TopicOwner("orders-v2", "the topic name also fits application orders")
+    assert found == TopicOwner("orders-v2", "the topic name could also belong to application orders")
 
 
 def test_the_reader_of_a_repartition_topic_owns_the_changelog_of_that_name():
@@ -48,7 +48,7 @@ def test_the_reader_of_a_repartition_topic_owns_the_changelog_of_that_name():
 
 
 def test_an_application_whose_group_may_have_expired_is_a_doubt():
-    assert "orders-v2 without a group" in owner("orders-v2-counts-changelog", {"orders": []}).doubt
+    assert "orders-v2 that has no group" in owner("orders-v2-counts-changelog", {"orders": []}).doubt
 
 
 def test_a_group_that_may_not_be_described_is_a_doubt():

@@ -38,9 +38,9 @@ def existing(address: str) -> set[str]:
 
 def test_a_hidden_group_of_a_longer_id_protects_its_topics(address):
     restrict(address, "group", "orders")
-    assert "not permitted" in logctl(address, "stream", "list", code=4).err
+    assert "may not describe all groups" in logctl(address, "stream", "list", code=4).err
     refusal = logctl(address, "stream", "reset", "orders", "-y", code=8).err
-    assert "group orders-v2, a possible owner, is not permitted" in refusal
+    assert "could belong to group orders-v2, which this user may not describe" in refusal
     assert "GROUP_AUTHORIZATION_FAILED" in logctl(address, "stream", "describe", "orders-v2", code=8).err
     assert existing(address) == {OWN, NEIGHBOURS}
 
@@ -52,7 +52,8 @@ def test_hidden_topics_must_be_named(address):
     assert document["applications"][0]["internal_bytes"] is None
     reset = "stream", "reset", "orders", "-y"
     assert "internal topics of application orders may be hidden" in logctl(address, *reset, code=8).err
-    assert "input topics may be hidden" in logctl(address, *reset, "--internal-topic", OWN, code=8).err
+    refusal = logctl(address, *reset, "--internal-topic", OWN, code=8).err
+    assert "input topics of Kafka Streams applications may be hidden" in refusal
     logctl(address, *reset, "--internal-topic", OWN, "--input-topic", "in")
     assert existing(address) == set()
 

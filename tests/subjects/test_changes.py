@@ -79,7 +79,7 @@ def test_a_plan_file_is_stale_when_another_schema_took_its_version(orders, tmp_p
     plan = tmp_path / "plan.json"
     plan.write_text(logctl("schema", "register", "orders", order_file(tmp_path, a="int"), "--dry-run", "-ojson").out)
     orders.register("orders", avro_record("a", "b", "c"))
-    assert "its latest version is 3" in logctl("schema", "register", "--plan", plan, code=9).err
+    assert "its latest version is now 3" in logctl("schema", "register", "--plan", plan, code=9).err
     assert orders.get("/subjects/orders/versions") == [1, 2, 3]
 
 
@@ -141,7 +141,7 @@ def test_a_plan_file_does_not_delete_a_subject_that_was_created_again(orders, tm
     logctl("schema", "delete", "orders", "--permanent", "-y")
     orders.register("orders", avro_record("x"))
     orders.register("orders", avro_record("y"))
-    assert "version 1 now has the id 3" in logctl("schema", "delete", "--plan", plan, "-y", code=9).err
+    assert "version 1 now has the schema id 3" in logctl("schema", "delete", "--plan", plan, "-y", code=9).err
 
 
 def test_a_referenced_schema_is_deleted_only_with_its_referrers(referenced):

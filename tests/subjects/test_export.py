@@ -93,9 +93,9 @@ def test_conflicts_are_all_named_before_anything_is_written(folder, registry):
     registry.call("PUT", "/mode/gone", {"mode": "READONLY"})
     before = contents(registry)
     error = logctl("schema", "import", folder, "-y", code=1).err
-    assert "orders:1 needs the id 1, which another schema has" in error
-    assert "Orders:1 has the id 2 in the registry and 5 in the export" in error
-    assert "gone is in mode READONLY" in error
+    assert "orders:1 needs schema id 1, which the registry already uses for another schema" in error
+    assert "Orders:1 has schema id 2 in the registry, but schema id 5 in the export" in error
+    assert "gone is in the read-only mode READONLY" in error
     assert contents(registry) == before
 
 
@@ -164,7 +164,7 @@ def test_a_registry_without_modes_is_exported_but_refuses_an_import(source, regi
         [summary] = logctl("schema", "export", tmp_path, "--registry", url, "-o", "json").json["exports"]
     assert (summary["subjects"], summary["versions"], summary["deleted_versions"]) == (8, 10, 3)
     with proxy(registry, lacking) as url:
-        assert "has no mode IMPORT" in logctl("schema", "import", tmp_path, "--registry", url, code=1).err
+        assert "not support the mode IMPORT" in logctl("schema", "import", tmp_path, "--registry", url, code=1).err
 
 
 def test_an_export_of_some_subjects_has_their_references_and_replaces_the_earlier(source, folder, registry):
@@ -189,8 +189,8 @@ def test_a_second_export_is_the_same(source, folder):
 
 def test_a_folder_with_other_files_is_refused(registry, tmp_path):
     (tmp_path / "notes.txt").write_text("mine")
-    assert "neither empty nor an earlier export" in logctl("schema", "export", tmp_path, code=2).err
-    assert "is not an export" in logctl("schema", "import", tmp_path, code=2).err
+    assert "not empty, and holds no earlier schema export" in logctl("schema", "export", tmp_path, code=2).err
+    assert "is not a schema export" in logctl("schema", "import", tmp_path, code=2).err
 
 
 @pytest.mark.parametrize(

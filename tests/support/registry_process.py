@@ -52,7 +52,8 @@ class RegistryProcess:
 
     @property
     def is_writer(self) -> bool:
-        announcements = [line for line in self.log.splitlines() if line.endswith(" is the writer")]
+        elected = " is elected to handle the registry's writes"
+        announcements = [line for line in self.log.splitlines() if line.endswith(elected)]
         return bool(announcements) and "This instance" in announcements[-1]
 
     def launch(self) -> None:

@@ -116,7 +116,7 @@ def test_the_keys_of_aivens_plugin_are_used_unless_there_are_own_ones() -> None:
         ({"rsm.config.compression.enabled": "true"}, "compression.enabled=true"),
         ({"rsm.config.encryption.enabled": "TRUE"}, "encryption.enabled=true"),
         ({"rsm.config.storage.backend.class": f"{AIVEN}.storage.gcs.GcsStorage"}, "GcsStorage"),
-        ({"remote.log.storage.manager.class.name": "com.example.Hdfs"}, "cannot run the Java class com.example.Hdfs"),
+        ({"remote.log.storage.manager.class.name": "com.example.Hdfs"}, "com.example.Hdfs, which is a Java class"),
         ({"rsm.config.storage.root": ""}, "rsm.config.storage.root is not set"),
     ],
 )

@@ -115,7 +115,7 @@ def test_an_upload_that_begins_after_the_preview_is_no_fault(made: MadeTopic) ->
 def test_a_missing_folder_is_not_to_be_replaced_by_an_empty_folder(tmp_path: Path) -> None:
     with pytest.raises(StoreFault) as raised:
         FolderStore(tmp_path / "away").delete(["key"])
-    assert "Do not create an empty folder" in raised.value.hint
+    assert "Create an empty folder only if no segment" in raised.value.hint
 
 
 def test_duplicates_replace_damaged_segments(made: MadeTopic) -> None:
@@ -172,7 +172,7 @@ def test_indexes_must_match_the_batches(made: MadeTopic, kind: IndexKind, data: 
         ("s3://b?endpoint=http://127.0.0.1:1", "remote.log.storage.s3.secret.access.key", "source of the secret"),
         ("s3://b?endpoint=http://127.0.0.1:1", "remote.log.storage.azure.account.key", "no effect"),
         ("/folder", "remote.log.storage.s3.profile", "no effect"),
-        ("/folder", "colour", "not a setting"),
+        ("/folder", "colour", "not a credential setting"),
     ],
 )
 def test_settings_of_the_store_are_checked(url: str, name: str, message: str) -> None:

@@ -35,7 +35,7 @@ def up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Up]:
 @pytest.mark.parametrize(
     ("options", "code", "words"),
     [
-        (["--tier", "memory://"], 2, "--tier: a store in memory"),
+        (["--tier", "memory://"], 2, "--tier: a memory:// remote store"),
         (["--tier", ""], 2, "is empty"),
         (["--tier", "s3://id:hunter2@bucket"], 2, "must not contain credentials"),
         (["--tier", "cold", "-c", f"{names.URL_SETTING}=file:///x"], 2, "also given with -c"),

@@ -159,7 +159,7 @@ def test_restore_keeps_committed_records_with_all_fields(logctl: TierCommands, a
     for partition in 0, 1:
         wait_until_remote(address, "paid", 80, partition)
     assert findings(logctl, "paid --read-all") == []
-    assert "is the topic that uploaded" in logctl.text(f"tier restore paid --tier {bucket}", code=5)
+    assert "is the source of the segments" in logctl.text(f"tier restore paid --tier {bucket}", code=5)
 
     line = f"tier restore paid --tier {bucket} --as repaid --config remote.storage.enable=true"
     assert "without 3 aborted transactions" in logctl.text(f"{line} --dry-run")
@@ -202,7 +202,7 @@ def test_restore_lists_the_store_and_asks_for_the_topic_id(logctl: TierCommands,
     assert "--topic-id" in logctl.text(f"tier restore twice --tier {old.root}", code=2)
     logctl(f"tier restore twice --tier {old.root} --topic-id {new.folder[-22:]}")
     assert read_values(address, "twice") == [value_of(5)]
-    assert "other records" in logctl.text(f"tier restore twice --tier {old.root} --topic-id {old.folder[-22:]}", 5)
+    assert "that differ" in logctl.text(f"tier restore twice --tier {old.root} --topic-id {old.folder[-22:]}", 5)
 
 
 def test_restore_refuses_targets_that_would_mix_or_lose_records(

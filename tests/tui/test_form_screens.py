@@ -207,7 +207,7 @@ def test_the_forms_of_topics_show_defaults_and_sizes(node, run):
         assert "7 d (the brokers' default)" in dash.wait_for("6 partitions, 1 replica, keeps records for 7 d")
         dash.press("escape")
         open_form(dash, "compact trigger", topics=["orders"])
-        assert "held back" not in dash.wait_for("100% not compacted yet")
+        assert "cannot be compacted yet" not in dash.wait_for("100% not compacted yet")
 
 
 def test_a_password_is_masked_repeated_and_accepted(node, run):

@@ -80,8 +80,8 @@ def test_an_offset_without_a_record_opens_the_nearest_record_and_gives_the_reaso
     for command in ("compact trigger gaps --wait", "topic trim gaps:0 --before-offset 10"):
         assert run_command(*command.split(), "-y", "-b", node.address).code == 0
     for offset, name, notice in [
-        (5, "0:10", "offset 5 was deleted; next is 10"),
-        (30, "0:59", "offset 30 was compacted away or is a transaction marker; next is 59"),
+        (5, "0:10", "offset 5 was deleted; next offset: 10"),
+        (30, "0:59", "offset 30 was compacted away or is a transaction marker; next offset: 59"),
         (60, "0:59", "offset 60 is not written yet"),
     ]:
         with dashboard(node.address, "messages", f"gaps:0@{offset}", size=(80, 24)) as dash:

@@ -43,7 +43,7 @@ def test_a_move_is_begun_watched_and_cancelled(nodes):
         dash.press("enter")
         dash.wait_for("y go ahead")
         dash.press("y")
-        dash.wait_for("esc leave it running")
+        dash.wait_for("esc leave the job running")
         dash.press("escape")
         dash.wait_for("+3 -2")
         dash.wait_for("broker 3 being added")
@@ -97,7 +97,7 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
     arguments = {"partitions": ["lone"], "to": "3", "throttle": "20KiB"}
     with dashboard(nodes[1].address, "jobs", size=(80, 24)) as dash:
         dash.app.call_later(dash.app.review, find("partition", "move"), arguments)
-        dash.wait_for("2 partitions refuse writes with acks=all")
+        dash.wait_for("2 partitions will refuse writes with acks=all")
         dash.wait_for("y go ahead")
         dash.press("y")
         dash.wait_for("1 of 2 partitions")
@@ -107,7 +107,7 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
         assert "warning" not in screen
         dash.wait_for("Cancel the moves   Resume   Undo")
         dash.press("r")
-        assert "moves 1 partition, copies 2.9 MiB; 1 of 2 moved earlier" in dash.wait_for("y go ahead")
+        assert "moves 1 partition, copies 2.9 MiB; 1 of 2 partitions moved earlier" in dash.wait_for("y go ahead")
         dash.press("y")
         dash.wait_for("1 of 2 partitions")
         dash.press("x")
@@ -117,7 +117,8 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
         dash.press("y")
         assert "throttles of the reassignment are removed" in dash.wait_for("reassign cancel: done")
         moved = dash.app.jobs[0].plan_id
-    assert "1 partition refuses writes" in run_command("audit", "undo", moved, "--dry-run", "-b", nodes[1].address).err
+    undo = run_command("audit", "undo", moved, "--dry-run", "-b", nodes[1].address)
+    assert "1 partition will refuse writes" in undo.err
     run(nodes, "topic", "delete", "lone", "-y")
 
 
@@ -149,7 +150,7 @@ def test_a_broker_that_has_gone_is_shown_and_its_partitions_are_faulty(nodes):
         dash.wait_for("Partitions broker=2")
         dash.wait_for("at-min-isr")
     with dashboard(nodes[1].address, "messages", "single", size=(80, 24)) as dash:
-        assert "still readable" in dash.wait_for("without 1 offline partition; all other records")
+        assert "still readable" in dash.wait_for("without 1 offline partition; all readable records")
 
 
 def test_a_broker_that_has_replicas_and_is_not_listed_is_missing():

@@ -23,7 +23,7 @@ from logctl.tui.widgets.tab_line import numbered_tabs
 
 DOWN = plain_cause("broker-down", "critical", "Broker 2 is down (2 of 3 up)", "8 partitions under-replicated")
 STALLED = plain_cause("group-stalled", "critical", "Group fraud is stalled", "orders:4 is at offset 18,204")
-NOT_PERMITTED = plain_cause("not-permitted", "info", "8 checks not permitted", "")
+NOT_PERMITTED = plain_cause("not-permitted", "info", "8 health checks not permitted", "")
 
 
 class Clock:

@@ -191,9 +191,9 @@ def test_a_value_with_a_schema_is_edited_as_json_and_encoded(node, monkeypatch):
             dash.wait_for("all records")
             dash.wait_for('{"n":1}')
             dash.press("e")
-            dash.wait_for("JSON, encoded with a schema of the registry")
+            dash.wait_for("JSON, sent encoded with a registry schema")
             dash.press("down", "end", "2", "ctrl+r")
-            dash.wait_for('the value is encoded with the schema id 1: {"n":12}')
+            dash.wait_for('the value is encoded with schema id 1: {"n":12}')
             in_shell(confirm(dash, "y go ahead"))
     assert [record["value"] for record in records_of(node, "encoded")][1:] == [header + b"\x18"] * 2
 
@@ -282,7 +282,7 @@ def test_the_copied_command_reads_the_shown_records_with_their_masks(node, keys,
         dash.wait_for("the last records")
         dash.burst(*keys)
         dash.wait_for(shown)
-        dash.wait_until_gone("reading, x stops")
+        dash.wait_until_gone("reading records; press x to stop")
         dash.press("C")
         rows, command = [item["name"] for item in dash.app.table.shown], dash.app.clipboard
     printed = in_shell(command)

@@ -91,7 +91,9 @@ def test_a_file_that_was_cut_off_is_read_to_its_last_line(tmp_path):
     path.write_bytes(path.read_bytes()[:-900])
     found = load(path)
     assert 0 < len(found.readings["topics"]) < 40
-    assert found.damage.startswith("the file was cut off, or is still being written: no data after 1970-01-01")
+    assert found.damage.startswith(
+        "the recording file was cut off, or is still being written: no data after 1970-01-01"
+    )
 
 
 def test_a_damaged_file_is_read_to_the_damage(tmp_path):
@@ -109,10 +111,10 @@ NEWER = json.dumps({"format": "logctl recording", "version": 99, "cluster": "x"}
 @pytest.mark.parametrize(
     ("content", "said"),
     [
-        (b"", "is not a recording"),
-        (b"a text\n", "is not a recording"),
-        (gzip.compress(b"a text\n"), "is not a recording"),
-        (gzip.compress(b"[1]\n"), "is not a recording"),
+        (b"", "is not a dashboard recording"),
+        (b"a text\n", "is not a dashboard recording"),
+        (gzip.compress(b"a text\n"), "is not a dashboard recording"),
+        (gzip.compress(b"[1]\n"), "is not a dashboard recording"),
         (gzip.compress(NEWER), "has recording format version 99"),
         (gzip.compress(header("here")), "contains no data"),
         (gzip.compress(header("here") + b"{}\n"), "contains no data"),
@@ -242,7 +244,7 @@ def test_the_screens_show_a_recording(recorded):
         dash.press("left")
         dash.wait_until_gone("clicks")
         dash.press(")", "n")
-        dash.wait_for("New topic: a recording cannot be changed")
+        dash.wait_for("New topic: a replayed recording is read-only")
         dash.press("p")
         dash.wait_for("playing x1")
         dash.press("+")

@@ -73,11 +73,11 @@ def test_rows_are_bounded_and_a_question_ends_with_x_or_with_its_view(address, m
         dash.wait_for("only the first 5 rows are shown")
         assert len(dash.rows()) == 5
         ask(dash, ENDLESS)
-        dash.wait_for("x stops")
+        dash.wait_for("press x to stop")
         dash.press("x")
         dash.wait_for("stopped after 0 rows")
         dash.press("r")
-        dash.wait_for("x stops")
+        dash.wait_for("press x to stop")
         run = dash.app.view.run
         dash.press("2")
         dash.wait_until(lambda: not run.is_running, "the question to end")

@@ -54,7 +54,7 @@ def test_a_type_or_version_from_the_future_is_kept_word_for_word(frame: bytes) -
     ("frame", "sentence"),
     [
         (b"", "varint"),
-        (b"\x02\x02\x00", "frame of version 2, not 1"),
+        (b"\x02\x02\x00", "frame version 2; expected 1"),
         (b"\x01\x02", "varint"),
         (TOPIC_RECORD + b"!!", "2 extra bytes follow the TopicRecord"),
         (TOPIC_RECORD[:-1], "TopicRecord v0"),
@@ -98,7 +98,7 @@ def test_an_unknown_kind_of_record_is_kept_with_key_and_value() -> None:
 
 @pytest.mark.parametrize(("key", "value"), [(b"", b"\0\0"), (b"\0", None), (b"\0\0\0\1a", b"\0")])
 def test_a_coordinator_record_without_its_prefix_is_refused(key: bytes, value: bytes | None) -> None:
-    with pytest.raises(MalformedMessage, match="shorter than its prefix"):
+    with pytest.raises(MalformedMessage, match="too short to hold its two-byte type or version"):
         TRANSACTIONS.read(key, value)
 
 

@@ -275,7 +275,7 @@ def test_all_small_elements_together_weigh_no_more_than_stated(monkeypatch: pyte
     most = next(count for count in range(ROOM // 100, ROOM) if count > ROOM // 100 + 7 * count // SMALL_ELEMENT)
     fits, exceeds = (memoryview(group_of(count).encode(6)) for count in (most - 10, most + 10))
     assert peak_bytes(lambda: read(fits, 0)) < (64 << 20) // 100 + 32 * len(fits)
-    with pytest.raises(MalformedMessage, match="more elements than a message of its size may hold"):
+    with pytest.raises(MalformedMessage, match="more array elements than a message of its size may hold"):
         read(exceeds, 0)
 
 

@@ -93,7 +93,7 @@ def test_identifiers_are_written_as_kafka_writes_them() -> None:
     assert uuid_from_text(uuid_text(raw)) == raw
     assert uuid_text(ZERO_UUID) == "AAAAAAAAAAAAAAAAAAAAAA"
     for wrong in ("", "AAECAwQFBgcICQoLDA0OD", "AAECAwQFBgcICQoLDA0ODw==x", "not an identifier!!!!!"):
-        with pytest.raises(ValueError, match="is not an identifier"):
+        with pytest.raises(ValueError, match="is not a Kafka UUID"):
             uuid_from_text(wrong)
 
 

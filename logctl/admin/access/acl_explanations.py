@@ -123,7 +123,7 @@ def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: Authoriz
         if wider.allowed and own.allowed:
             return own._replace(rules=own.rules + wider.rules, changes=own.changes + wider.changes)
         if wider.allowed or (wider.allowed is None and own.allowed is False):
-            reason = f"{alternative.operation} on the cluster also grants the access; on the cluster, {wider.reason}"
+            reason = f"the {alternative.operation} operation on the cluster resource is also sufficient: {wider.reason}"
             changes = wider.changes if wider.allowed else own.changes
             return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes)
     return own
@@ -156,7 +156,7 @@ def _explain_right(rules: Sequence[Rule], case: AccessCase, settings: Authorizer
     if decision.entry is not None:
         reason = "an ACL allows the operation" if allowed else "an ACL denies the operation"
     if settings.allow_without_acl is None and not index.covers(question.resource, question.name) and not allowed:
-        allowed, reason = None, f"the resource has no ACL, so {ALLOW_WITHOUT_ACL} decides"
+        allowed, reason = None, f"the resource has no ACL, so access depends on the broker setting {ALLOW_WITHOUT_ACL}"
     elif allowed is False and settings.super_users is None:
         reason += f", unless the principal is one of {SUPER_USERS}"
     if case.principal in (settings.super_users or ()):

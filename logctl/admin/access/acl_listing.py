@@ -21,8 +21,8 @@ class ListedAcl(TypedDict):
     principal: Annotated[str, "the principal that the ACL applies to, e.g. 'User:alice'; 'User:*' is everyone"]
     host: Annotated[str, "the client address that the ACL applies to; '*' is any host"]
     resource_type: Annotated[str, "resource type: topic, group, cluster, transactional-id, delegation-token or user"]
-    resource_name: Annotated[str, "the resource's name or name prefix (see pattern_type); '*' is any name"]
-    pattern_type: Annotated[str, "how resource_name is matched: literal or prefixed"]
+    resource_name: Annotated[str, "the resource's name, or a name prefix in a prefixed ACL; '*' is any name"]
+    pattern_type: Annotated[str, "how the ACL matches resource names: literal or prefixed"]
     operation: Annotated[str, "the ACL's operation: all, read, write, create, delete, alter, describe, ..."]
     permission: Annotated[str, "the ACL's permission type: allow or deny"]
 
@@ -52,7 +52,7 @@ class ExplainedAccess(TypedDict):
     allowed: Annotated[bool | None, "whether access is allowed; null: depends on client host or broker settings"]
     reason: str
     acls: Annotated[list[AppliedAcl], "the ACLs that match the request, with the deciding ACL first"]
-    changes: Annotated[list[str], "the commands that, run together, would reverse the access decision"]
+    changes: Annotated[list[str], "ACL commands that together would deny allowed access, or allow denied access"]
 
 
 def _answer(item: Mapping[str, Any]) -> str:

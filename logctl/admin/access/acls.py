@@ -25,7 +25,7 @@ EVERY: Final = Resource("acl", "*")
 
 _ANY: Final = 1
 _AT_ONCE: Final = 500
-_NO_AUTHORIZER: Final = "the brokers run without authorizer.class.name, so everyone may do everything"
+_NO_AUTHORIZER: Final = "the brokers run without authorizer.class.name, so all access is allowed"
 
 
 def list_rules(cluster: Cluster, wanted: Filter, deadline: Deadline) -> list[Rule]:
@@ -121,7 +121,8 @@ class Revoke(NamedTuple):
         """Raises UsageError for a filter that could mean every rule of the cluster."""
         if self.wanted.is_open:
             raise UsageError(
-                "the filter would remove the ACLs of all principals on all resources", "name a principal or a resource"
+                "the ACL filter would remove the ACLs of all principals on all resources",
+                "name a principal or a resource",
             )
 
     def wants(self) -> Wants:

@@ -84,7 +84,7 @@ def observe(
     highest: dict[str, ObservedRate] = {}
     for node, response in gathered.answers.items():
         if response.error_code:
-            failures[f"broker {node}"] = refusal(f"quota usage on broker {node}", response.error_code)
+            failures[f"broker {node}"] = refusal(f"cannot read the quota usage on broker {node}", response.error_code)
         for one in response.usages:
             if one.key not in highest or one.rate > highest[one.key].rate:
                 highest[one.key] = ObservedRate(node, one.rate, one.pause_ms)

@@ -21,21 +21,21 @@ class QuotaEntityPart(TypedDict):
 
 
 class ListedQuota(TypedDict):
-    name: Annotated[str, "the entity that the quota applies to, as one string"]
-    entity: Annotated[list[QuotaEntityPart], "the user, client id or IP address of the quota, or user and client id"]
+    name: Annotated[str, "the user, client id or IP address that the quota applies to, as one string"]
+    entity: Annotated[list[QuotaEntityPart], "whom the quota limits: a user, a client id, both, or an IP address"]
     limits: Annotated[dict[str, float], "quota limits by name, in bytes/s, percent of a thread's time, or count/s"]
 
 
 class DescribedLimit(TypedDict):
     limit: str
     value: Annotated[float, "the quota limit, in bytes/s, percent of a thread's time, or a count per second"]
-    each: Annotated[str, "the limit's scope: 'per broker', or 'of the controller' for the whole cluster"]
+    each: Annotated[str, "where the quota limit counts: 'per broker', or 'of the controller' (cluster-wide)"]
     meaning: str
 
 
 class DescribedQuota(TypedDict):
-    name: Annotated[str, "the entity that the quota applies to, as one string"]
-    entity: Annotated[list[QuotaEntityPart], "the user, client id or IP address of the quota, or user and client id"]
+    name: Annotated[str, "the user, client id or IP address that the quota applies to, as one string"]
+    entity: Annotated[list[QuotaEntityPart], "whom the quota limits: a user, a client id, both, or an IP address"]
     limits: list[DescribedLimit]
 
 
@@ -100,16 +100,16 @@ DESCRIBED = Listing(
 
 class AppliedQuota(TypedDict):
     role: Annotated[str, "'applies' for the quota in effect, 'shadowed' for a quota of lower precedence"]
-    of: Annotated[str, "the entity that the quota applies to, as one string"]
+    of: Annotated[str, "the user, client id or IP address that the quota applies to, as one string"]
     value: Annotated[float, "the quota limit, in bytes/s, percent of a thread's time, or a count per second"]
 
 
 class ExplainedLimit(TypedDict):
-    name: Annotated[str, "the limit's name, such as producer_byte_rate"]
-    limit: Annotated[float | None, "the value of the limit in effect; null: not limited"]
-    rate: Annotated[float | None, "the client's measured rate on the busiest broker; null: not reported"]
+    name: Annotated[str, "the quota limit's name, such as producer_byte_rate"]
+    limit: Annotated[float | None, "the value of the quota limit in effect; null: not limited"]
+    rate: Annotated[float | None, "the client's highest measured rate on any broker; null: not reported"]
     broker: Annotated[int | None, "id of the broker that measures the client's highest rate"]
-    pause_ms: Annotated[int | None, "the client's current throttle time on the busiest broker"]
+    pause_ms: Annotated[int | None, "the client's current throttle time on the broker where its rate is highest"]
     quotas: Annotated[list[AppliedQuota], "the quotas that match the client, the effective quota first"]
 
 

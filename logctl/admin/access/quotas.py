@@ -164,7 +164,7 @@ def parse_limit(key: str, text: str) -> float:
         raise UsageError(f"{key}: {text!r} is not {hint}")
     value = float(found[1]) * 10.0 ** int(found[2] or 0) * factor
     if value <= 0 or not math.isfinite(value):
-        raise UsageError(f"{key}: {text!r} is not above zero", "run `logctl quota unset` to remove a limit")
+        raise UsageError(f"{key}: the limit {text!r} must be above zero", "run `logctl quota unset` to remove a limit")
     return value
 
 
@@ -262,7 +262,7 @@ class ChangeQuota(NamedTuple):
             check_key(key)
             if (key == "connection_creation_rate") != of_address:
                 raise UsageError(
-                    f"{key} cannot be limited for {self.subject.told}",
+                    f"a {key} quota cannot be set for {self.subject.told}",
                     "use connection_creation_rate with --ip, and all other limits with --user or --client",
                 )
 

@@ -105,6 +105,6 @@ def save_context(folder: Path, addresses: Sequence[str]) -> None:
     with changing() as held:
         before = held[0].contexts.get(name)
         if before is not None and before.command_config != path:
-            raise UsageError(f"a context (saved connection) named {name} already exists for another cluster")
+            raise UsageError(f"a context named {name} already exists for another cluster")
         after = held[0].with_context(context)
         held.append(after if after.current else after._replace(current=name))

@@ -39,7 +39,7 @@ _STAGES: Final = ("off", "allow", "prefer", "require")
 _MODE: Final = "ssl.mode"
 _KEYSTORE: Final = "ssl.keystore.location"
 _ANONYMOUS: Final = "User:ANONYMOUS"
-_BY_HAND: Final = "follow the manual steps in docs/security.md"
+_BY_HAND: Final = "set up TLS and logins manually, as docs/security.md describes"
 
 
 class SecureRequest(NamedTuple):
@@ -57,14 +57,14 @@ class SecureRequest(NamedTuple):
         stages = _stages_of_brokers(session.cluster, session.deadline)
         if set(stages) != {node.node_id for node in restart.nodes}:
             raise Declined(
-                f"this command needs all nodes in {folder} running, and no other broker in the cluster",
+                f"`logctl node secure` needs all nodes of {folder} running, and no other broker in the cluster",
                 f"start stopped nodes with `logctl node start NODE`, or {_BY_HAND}",
             )
         if not is_secured(folder):
             _refuse_own_security(session, folder)
         if self.stage == "require" and session.approach.protocol == "PLAINTEXT":
             raise Declined(
-                "stage 'require' refuses clients without TLS: logctl connects without TLS and would lock itself out",
+                "security stage 'require' would lock logctl out: logctl connects without TLS, which that stage refuses",
                 f"run `logctl node secure prefer` first, then add -C {folder.name} "
                 f"or --command-config {admin_properties(folder)}",
             )

@@ -102,7 +102,7 @@ class CreateToken(NamedTuple):
         [resource] = self.wants().looks
         if snapshot.states[resource] is not None:
             raise UsageError(f"{self.path} already exists", "choose a token file that does not exist yet")
-        title = f"create a delegation token{f' for {self.owner}' if self.owner else ''} in {self.path}"
+        title = f"create a delegation token{f' for {self.owner}' if self.owner else ''} and save it in {self.path}"
         step = Step("token.create", title, self._asdict())
         return Plan(title, (Change(resource, None, {"issued": True}),), (step,), wants=self.wants())
 

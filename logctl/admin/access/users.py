@@ -134,7 +134,8 @@ class Credential(NamedTuple):
             check_mechanism(self.mechanism)
         if not LEAST_ITERATIONS <= self.iterations <= MOST_ITERATIONS:
             raise UsageError(
-                f"{self.iterations} iterations are out of range: Kafka accepts {LEAST_ITERATIONS} to {MOST_ITERATIONS}",
+                f"{self.iterations} SCRAM iterations are out of range: Kafka accepts {LEAST_ITERATIONS} to "
+                f"{MOST_ITERATIONS}",
                 "more iterations make a stolen credential harder to crack, and every login slower",
             )
         if not self.password:
@@ -230,7 +231,7 @@ class AlterUser(NamedTuple):
             warnings += (f"the old password for {kept} stays valid; omit --mechanism to replace all passwords",)
         else:
             warnings += ("clients that use the old password fail when they next connect",)
-        article, risk = ("a", Risk.SAFE) if fresh else ("another", Risk.DISRUPTIVE)
+        article, risk = ("a", Risk.SAFE) if fresh else ("a new", Risk.DISRUPTIVE)
         sentence = f"give user {self.name} {article} password ({_described(mechanisms, credential)})"
         step = Step("user.set", sentence, credential.arguments(self.name, mechanisms), risk, (resource,), undo)
         wants = Wants(looks=(resource,))
@@ -409,7 +410,7 @@ def _password(arguments: Mapping[str, Any]) -> Secret:
 
     found = resolve(arguments["password_from"], purpose, _nobody_to_ask)
     if not found:
-        raise UsageError(f"{purpose} is empty at {arguments['password_from']}", "store the password there")
+        raise UsageError(f"{purpose}, read from {arguments['password_from']}, is empty", "store a password there")
     return found
 
 

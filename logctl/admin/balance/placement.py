@@ -136,7 +136,7 @@ class _Placer:
         if not full:
             raise Declined(
                 f"too few brokers for topic {partition.place[0]} ({partition.factor or len(replicas)} replicas): only "
-                f"{counted(len(layout.brokers), 'other broker')} available",
+                f"{counted(len(layout.brokers), 'broker')} can receive replicas",
                 "add a broker first, or lower the replication factor: `logctl topic alter NAME --replication-factor N`",
             )
         return max(full, key=layout.room.__getitem__)

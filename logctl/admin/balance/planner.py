@@ -154,16 +154,19 @@ def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str
     if layout.goal.replace and layout.goal.by is None:
         return "--replace puts all replicas of a broker on one other broker; add --balance replicas"
     if partitions[0].factor == 1 and layout.goal.by is None:
-        return "each partition keeps only its preferred leader; add --balance replicas"
+        return "with replication factor 1, each partition stays on its preferred leader; add --balance replicas"
     if layout.goal.fill is not None:
-        return "only the filled broker receives replicas; run `logctl reassign execute --balance replicas --leaders`"
+        return (
+            "replicas move only to the broker that is being filled or undrained; "
+            "afterwards run `logctl reassign execute --balance replicas --leaders`"
+        )
     if gaps.replicas > 1 and min(layout.room.values()) < max(one.size_bytes for one in partitions):
         return "the brokers with fewer replicas have too little free disk space"
     if any(one.pinned for one in partitions):
         return "partitions without a leader cannot move"
     if gaps.replicas <= 1 and any(set(one.lagging) - layout.goal.leaving for one in partitions):
         return "replicas that are out of sync cannot become leaders"
-    return "the racks, or replicas on excluded or stopped brokers, allow no even spread"
+    return "the rack layout, or replicas on excluded or stopped brokers, prevent an even spread"
 
 
 def _in_order(before: Replicas, after: Replicas) -> Replicas:

@@ -45,7 +45,7 @@ Pattern = Annotated[
 ]
 Remove = Annotated[bool, Argument("Revoke the ACLs instead of granting them.")]
 PATTERN_FILTER: Final = Argument(
-    "Resource pattern type of the ACLs; 'match' selects every ACL that affects the resource name.",
+    "Select ACLs by pattern type; 'match' selects the literal, prefixed and '*' ACLs that apply to the named resource.",
     "any|literal|prefixed|match",
     aliases=("--resource-pattern-type",),
 )
@@ -167,7 +167,7 @@ def revoke(
     delegation_token: Tokens = (),
     user_principal: Users = (),
     pattern: Annotated[str, PATTERN_FILTER._replace(aliases=(), also=PATTERN_FILTER.aliases)] = "literal",
-    permission: Annotated[str | None, Argument("Only ACLs with this permission type.", "allow|deny")] = None,
+    permission: Annotated[str | None, Argument("Remove only ACLs with this permission type.", "allow|deny")] = None,
 ) -> Operation:
     """Remove the ACLs that match every option given.
 

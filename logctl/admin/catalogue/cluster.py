@@ -64,12 +64,12 @@ DirectoryId = Annotated[
 
 class ClusterFacts(TypedDict):
     id: str | None
-    controller: Annotated[int, "id of the active controller; -1 without one"]
+    controller: Annotated[int, "id of the active controller; -1 if there is none"]
     missing_brokers: Annotated[list[int], "brokers that hold replicas or are registered, but are offline"]
-    offline_partitions: Annotated[int, "partitions without a leader"]
-    under_replicated: Annotated[int, "partitions with a replica that is not in sync"]
-    under_min_isr: Annotated[int, "partitions that refuse writes with acks=all"]
-    moving: Annotated[int | None, "partitions that are being reassigned; null if the cluster does not report them"]
+    offline_partitions: Annotated[int, "number of partitions without a leader"]
+    under_replicated: Annotated[int, "number of partitions with a replica that is not in sync"]
+    under_min_isr: Annotated[int, "number of partitions that refuse writes with acks=all"]
+    moving: Annotated[int | None, "number of partitions that are being reassigned; null if not reported"]
 
 
 def _cluster_facts(view: ClusterView) -> ClusterFacts:
@@ -120,7 +120,7 @@ def info(session: Session) -> View:
 
 class HealthFacts(TypedDict):
     check: Annotated[str, "name of the check in `logctl cluster health`"]
-    severity: Annotated[str, "critical, warning or info"]
+    severity: Annotated[str, "severity of the finding: critical, warning or info"]
     subject: str
     sentence: str
     hint: str
@@ -153,7 +153,7 @@ def health(
     wait: Annotated[bool, Argument("Repeat the checks until the cluster is healthy or --timeout expires.")] = False,
     full: Annotated[int, Argument("Disk usage in percent at which a volume counts as nearly full.", "PERCENT")] = 85,
     transaction_age: Annotated[
-        str, Argument("Report transactions that block read_committed consumers from this age on.", "DURATION")
+        str, Argument("Report transactions that block read_committed consumers and are at least this old.", "DURATION")
     ] = "5m",
 ) -> Poll:
     """Check the health of the cluster: partitions, replicas, controller, quorum, brokers, volumes, moves, transactions.
@@ -211,18 +211,18 @@ def _until_healthy(monitor: HealthWithServices, session: Session) -> HealthRepor
                     raise
             if report is not None and (report.verdict == "healthy" or session.deadline.expired):
                 return report
-            awaited = f"{len(report.findings)} health findings to clear" if report else "the cluster to respond"
+            awaited = f"health problems to clear ({len(report.findings)} found)" if report else "the cluster to respond"
             show(f"waiting for {awaited}, {session.deadline.left_s:.0f} s left")
             backoff.pause(session.deadline)
 
 
 class QuorumFacts(TypedDict):
-    leader: Annotated[int | None, "node id of the active controller; null without one"]
+    leader: Annotated[int | None, "node id of the active controller; null if there is none"]
     epoch: int
     voters: list[int]
     observers: list[int]
-    lag_records: Annotated[int | None, "largest lag of a voter in metadata records; null if one is not known"]
-    lag_ms: Annotated[int | None, "longest time since a voter was caught up; null if one is not known"]
+    lag_records: Annotated[int | None, "largest lag of a voter in metadata records; null if a voter's lag is unknown"]
+    lag_ms: Annotated[int | None, "longest time since a voter was caught up with the leader; null if unknown"]
 
 
 def _quorum_facts(item: QuorumItem) -> QuorumFacts:
@@ -248,7 +248,7 @@ def quorum(
     status: Annotated[
         bool,
         Argument(
-            "Accepted for compatibility with kafka-metadata-quorum; status and replication are always shown.",
+            "Accepted for compatibility with kafka-metadata-quorum; has no effect.",
             aliases=("--replication",),
             hidden=True,
         ),
@@ -292,8 +292,8 @@ def features(session: Session) -> View:
 def api_versions(
     session: Session,
     *,
-    brokers: Annotated[tuple[int, ...], Argument("Only the API versions of this broker.", "ID", "--broker")] = (),
-    differences: Annotated[bool, Argument("Only APIs whose supported versions differ between brokers.")] = False,
+    brokers: Annotated[tuple[int, ...], Argument("Show only the API versions of this broker.", "ID", "--broker")] = (),
+    differences: Annotated[bool, Argument("Show only APIs whose supported versions differ between brokers.")] = False,
 ) -> View:
     """Show the versions of each API that the brokers support, and the version that logctl uses.
 
@@ -321,7 +321,7 @@ def api_versions(
 def capabilities(
     session: Session,
     *,
-    lacking: Annotated[bool, Argument("Only APIs that at least one broker does not support.")] = False,
+    lacking: Annotated[bool, Argument("List only APIs that at least one broker does not support.")] = False,
     everything: Annotated[bool, Argument("Also list APIs that no logctl command uses.", option="--all")] = False,
 ) -> View:
     """Show which APIs the cluster supports, and which logctl commands need each API."""

@@ -47,7 +47,7 @@ _ELSEWHERE: Final = {"users": "`logctl user` and `logctl quota`", "clients": "`l
 def apache_kind(entity_type: str | None, entity_default: bool) -> str:
     """The kind of entity that --entity-type names. Raises UsageError."""
     if entity_type in _ELSEWHERE:
-        raise UsageError(f"--entity-type {entity_type} is managed with {_ELSEWHERE[entity_type]}")
+        raise UsageError(f"`logctl config` does not accept --entity-type {entity_type}: use {_ELSEWHERE[entity_type]}")
     kind = _APACHE_TYPES.get(entity_type or "")
     if kind is None:
         raise UsageError(f"--entity-type {entity_type or '?'}: expected one of {', '.join(_APACHE_TYPES)}")
@@ -173,9 +173,11 @@ def diff(
     session: Session,
     *,
     to_context: Annotated[
-        str | None, Argument("Compare with the cluster of this context (a saved connection).", "NAME")
+        str | None, Argument("Compare with the settings in the cluster of this context.", "NAME")
     ] = None,
-    to_bootstrap: Annotated[str | None, Argument("Compare with the cluster at this address.", "HOST:PORT")] = None,
+    to_bootstrap: Annotated[
+        str | None, Argument("Compare with the settings in the cluster at this address.", "HOST:PORT")
+    ] = None,
     **selection: Any,
 ) -> View:
     """Show the settings that differ between two topics or two brokers, in one cluster or in two.

@@ -32,8 +32,10 @@ if TYPE_CHECKING:
 
 Name = Annotated[str, Argument("The name of the connector.", "CONNECTOR")]
 Names = Annotated[tuple[str, ...], Argument("The names of the connectors.", "CONNECTOR")]
-Patterns = Annotated[tuple[str, ...], Argument("Names of connectors, or shell patterns. Default: all.", "CONNECTOR")]
-Matching = Annotated[tuple[str, ...], Argument("Also the connectors that match this shell pattern.", "PATTERN")]
+Patterns = Annotated[
+    tuple[str, ...], Argument("Connector names or shell patterns. Default: all connectors.", "CONNECTOR")
+]
+Matching = Annotated[tuple[str, ...], Argument("Select all connectors that match this shell pattern.", "PATTERN")]
 _EMPTY: Final[Mapping[str, str]] = MappingProxyType({})
 
 
@@ -56,7 +58,7 @@ def list_(
     session: Session,
     connectors: Patterns = (),
     *,
-    failed: Annotated[bool, Argument("Only connectors that have failed or have a failed task.")] = False,
+    failed: Annotated[bool, Argument("List only connectors that have failed or have a failed task.")] = False,
 ) -> View:
     """List connectors with their state, running tasks, the lag of sinks and the root cause of failures.
 
@@ -100,7 +102,7 @@ def offsets(session: Session, connector: Name) -> View:
 def plugins(
     session: Session,
     *,
-    every: Annotated[bool, Argument("Also converters, transformations and predicates.", option="--all")] = False,
+    every: Annotated[bool, Argument("Also list converters, transformations and predicates.", option="--all")] = False,
 ) -> View:
     """List the connector plugins of a Connect worker."""
     from logctl.admin.connectors.plugins import list_plugins
@@ -114,9 +116,11 @@ def plugins(
 @read(PLUGIN_SETTINGS, example="PostgresConnector --search snapshot")
 def settings(
     session: Session,
-    plugin: Annotated[str, Argument("The class of the plugin, with or without its package.", "PLUGIN")],
+    plugin: Annotated[str, Argument("The Connect plugin's Java class, with or without its package.", "PLUGIN")],
     *,
-    search: Annotated[str | None, Argument("Only settings whose name or description has this text.", "TEXT")] = None,
+    search: Annotated[
+        str | None, Argument("List only settings whose name or description contains this text.", "TEXT")
+    ] = None,
 ) -> View:
     """List the settings that a plugin accepts, the required ones first."""
     from logctl.admin.connectors.reads import plugin_settings
@@ -134,7 +138,8 @@ def info(session: Session) -> View:
 
 @read(LOGGERS, example="io.debezium")
 def loggers(
-    session: Session, prefix: Annotated[str | None, Argument("Only loggers whose name begins so.", "LOGGER")] = None
+    session: Session,
+    prefix: Annotated[str | None, Argument("List only loggers whose name begins with this prefix.", "LOGGER")] = None,
 ) -> View:
     """List the loggers of a Connect worker with their levels."""
     from logctl.admin.connectors.loggers import read_loggers
@@ -155,15 +160,19 @@ def loggers(
 def apply(
     files: Annotated[
         tuple[str, ...],
-        Argument("JSON, YAML or properties files, or folders of them; '-' reads stdin.", "FILE"),
+        Argument(
+            "Connector files in JSON, YAML or properties format, or folders of such files; '-' reads stdin.", "FILE"
+        ),
     ],
     *,
-    name: Annotated[str | None, Argument("The connector's name, in place of the file's.", "CONNECTOR")] = None,
+    name: Annotated[
+        str | None, Argument("Use this connector name instead of the name in the file.", "CONNECTOR")
+    ] = None,
 ) -> Unresolved:
     """Create connectors from files, or change their settings to those of the files.
 
     The worker validates all files before the first change, and --dry-run shows the differences. The command succeeds
-    when the connectors and their tasks run. A value (not shown) keeps the connector's present secret.
+    when the connectors and their tasks run. The value "(not shown)" keeps the connector's current secret.
     """
     from logctl.admin.connectors.requests import ApplyConnectorFiles
 
@@ -173,10 +182,12 @@ def apply(
 @change(risk=Risk.DISRUPTIVE, example={"connector": "orders-sink", "settings": {"tasks.max": "4"}})
 def set_(
     connector: Name,
-    settings: Annotated[Mapping[str, str], Argument("The settings to add or change.", "NAME=VALUE")] = _EMPTY,
+    settings: Annotated[Mapping[str, str], Argument("The connector settings to add or change.", "NAME=VALUE")] = _EMPTY,
     *,
-    unset: Annotated[tuple[str, ...], Argument("A setting to remove.", "NAME")] = (),
-    pattern: Annotated[bool, Argument("The name is a shell pattern: change every connector that matches.")] = False,
+    unset: Annotated[tuple[str, ...], Argument("Remove this setting from the connector.", "NAME")] = (),
+    pattern: Annotated[
+        bool, Argument("Treat CONNECTOR as a shell pattern, and change every connector that matches.")
+    ] = False,
 ) -> Unresolved:
     """Change some settings of a connector, and keep the others.
 
@@ -192,7 +203,7 @@ def delete(
     connectors: Names = (),
     *,
     matching: Matching = (),
-    if_exists: Annotated[bool, Argument("Accept a connector that does not exist.")] = False,
+    if_exists: Annotated[bool, Argument("Do not fail if a connector does not exist.")] = False,
 ) -> Unresolved:
     """Delete connectors. Their offsets are kept, so a new connector of the same name continues from there."""
     from logctl.admin.connectors.operations import DeleteConnectors
@@ -231,9 +242,12 @@ def restart(
     connectors: Names = (),
     *,
     matching: Matching = (),
-    failed: Annotated[bool, Argument("Only failed connectors and tasks; without names, of all connectors.")] = False,
-    task: Annotated[tuple[str, ...], Argument("Only the task with this number.", "N")] = (),
-    no_tasks: Annotated[bool, Argument("Only the connector's own instance, not its tasks.")] = False,
+    failed: Annotated[
+        bool,
+        Argument("Restart only failed connectors and tasks. If no connector is named, all connectors are checked."),
+    ] = False,
+    task: Annotated[tuple[str, ...], Argument("Restart only the connector's task with this number.", "N")] = (),
+    no_tasks: Annotated[bool, Argument("Restart only the connector instance, not its tasks.")] = False,
 ) -> Unresolved:
     """Restart connectors with their tasks. A task that fails again at once makes the command fail with its cause."""
     from logctl.admin.connectors.operations import RestartConnectors
@@ -250,12 +264,26 @@ def restart(
 def set_offsets(
     connector: Name,
     offsets: Annotated[
-        Mapping[str, str], Argument("Of a sink: the next offset to read, or null.", "PARTITION=OFFSET")
+        Mapping[str, str],
+        Argument(
+            "The next offset that a sink connector reads in a partition; null removes the offset.", "PARTITION=OFFSET"
+        ),
     ] = _EMPTY,
     *,
-    partition: Annotated[str | None, Argument("A partition of a source, as `connector offsets` shows.", "JSON")] = None,
-    offset: Annotated[str | None, Argument("The offset for --partition; null removes the offset.", "JSON")] = None,
-    file: Annotated[str | None, Argument("Offsets as `connector offsets -o json` writes them.", "FILE")] = None,
+    partition: Annotated[
+        str | None,
+        Argument("The partition of a source connector, in JSON as `logctl connector offsets` prints it.", "JSON"),
+    ] = None,
+    offset: Annotated[
+        str | None,
+        Argument(
+            "A source connector's new offset in the partition that --partition names; null removes the offset.", "JSON"
+        ),
+    ] = None,
+    file: Annotated[
+        str | None,
+        Argument("Read the new offsets from this file, in the format of `logctl connector offsets -o json`.", "FILE"),
+    ] = None,
 ) -> Unresolved:
     """Set offsets of a stopped connector. A sink's partition is written TOPIC:NUMBER."""
     from logctl.admin.connectors.requests import SetOffsets
@@ -273,10 +301,12 @@ def reset_offsets(connector: Name) -> Operation:
 
 @change(example={"logger": "io.debezium", "level": "DEBUG"})
 def log_level(
-    logger: Annotated[str, Argument("A class, a package, or root.", "LOGGER")],
-    level: Annotated[str, Argument("OFF, FATAL, ERROR, WARN, INFO, DEBUG or TRACE.", "LEVEL")],
+    logger: Annotated[str, Argument("The logger's name: a Java class, a Java package, or root.", "LOGGER")],
+    level: Annotated[str, Argument("The new log level: OFF, FATAL, ERROR, WARN, INFO, DEBUG or TRACE.", "LEVEL")],
     *,
-    one_worker: Annotated[bool, Argument("Only on the worker that answers, not on all workers.")] = False,
+    one_worker: Annotated[
+        bool, Argument("Set the log level only on the Connect worker that receives the request.")
+    ] = False,
 ) -> Operation:
     """Set the level of a logger, and of the loggers below it, until the Connect workers restart."""
     from logctl.admin.connectors.loggers import SetLogLevel

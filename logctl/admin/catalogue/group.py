@@ -45,27 +45,32 @@ AllTopics = Annotated[
 Patterns = Annotated[
     tuple[str, ...], Argument("Group names or shell patterns ('order*'). Default: all groups.", "GROUP")
 ]
-GroupNames = Annotated[tuple[str, ...], Argument("A group name, as in kafka-consumer-groups.", "GROUP", "--group")]
+GroupNames = Annotated[
+    tuple[str, ...], Argument("Select this group, as --group of kafka-consumer-groups does.", "GROUP", "--group")
+]
 EveryGroup = Annotated[bool, Argument("Show all groups, as in kafka-consumer-groups. This is the default.")]
-States = Annotated[str | None, Argument("Only groups in these states, such as stable or empty.", "STATE,...")]
+States = Annotated[str | None, Argument("Show only groups in these states, such as stable or empty.", "STATE,...")]
 Kinds = Annotated[
     str | None,
     Argument(
-        "Only groups of these types: classic, consumer, share, streams.",
+        "Show only groups of these types: classic, consumer, share, streams.",
         "TYPE,...",
         "--type",
         aliases=("--group-type",),
     ),
 ]
-LagLimit = Annotated[str | None, Argument("Only groups whose total lag meets this condition: '>1000', '<=10'.", "'>N'")]
+LagLimit = Annotated[
+    str | None, Argument("Show only groups whose total lag in records meets this condition, such as '>1000'.", "'>N'")
+]
 TimeLagLimit = Annotated[
     str | None,
-    Argument("Only groups where the age of the oldest unread record meets this condition: '>5m'.", "'>DURATION'"),
+    Argument("Show only groups whose oldest unread record has this age, such as '>5m' or '<=30s'.", "'>DURATION'"),
 ]
 Times = Annotated[
     bool | None,
     Argument(
-        "Fetch each lagging partition's oldest unread record to show its age. Default: only if few partitions lag.",
+        "Fetch each lagging partition's oldest unread record to show its age. "
+        "Default: only if at most 200 partitions have lag.",
         option="--time/--no-time",
     ),
 ]
@@ -177,7 +182,7 @@ class GroupLagFacts(TypedDict):
     group: str
     records: Annotated[int | None, "total lag of the group; null if no partition's lag is known"]
     time_ms: Annotated[int | None, "age of the oldest unread record; null if it was not fetched"]
-    unknown: Annotated[int, "partitions whose lag is not known and missing from the total"]
+    unknown: Annotated[int, "number of partitions whose lag is unknown and left out of the total lag"]
     members: int
 
 
@@ -205,11 +210,12 @@ def lag(
     all_groups: EveryGroup = False,
     state: States = None,
     kind: Kinds = None,
-    summary: Annotated[bool, Argument("Show one row per group, the worst first, without partitions.")] = False,
+    summary: Annotated[bool, Argument("Show one row per group instead of per partition, the worst lag first.")] = False,
     lag: LagLimit = None,
     time_lag: TimeLagLimit = None,
     fail_on: Annotated[
-        FailOn | None, Argument("Exit with code 1 if any group's lag is rated as this verdict or worse.")
+        FailOn | None,
+        Argument("Exit with code 1 if a group's lag is rated this severe or worse; 'any': if any group is listed."),
     ] = None,
     time: Times = None,
     window: Span = None,
@@ -306,7 +312,7 @@ def peek_(
     scope = parse_scope(topic)
     found = peek(session.cluster, names[0], session.deadline, scope=scope, before=before, after=after)
     view = PEEKED.view([peeked_item(peeked) for peeked in found.groups], found.failures, cluster_id=found.cluster_id)
-    return view._replace(empty=f"group {names[0]} has no unread records behind a committed offset")
+    return view._replace(empty=f"group {names[0]} has no unread records after its committed offsets")
 
 
 # -- changes -----------------------------------------------------------------------------------------------------------

@@ -20,8 +20,10 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
     from logctl.admin.topics.logdirs import Directories
 
-Brokers = Annotated[tuple[int, ...], Argument("Only log directories of this broker.", "ID")]
-BrokerList = Annotated[str | None, Argument("Comma-separated broker ids, as in kafka-log-dirs.", hidden=True)]
+Brokers = Annotated[tuple[int, ...], Argument("Show only the log directories of this broker.", "ID")]
+BrokerList = Annotated[
+    str | None, Argument("Select these brokers: comma-separated ids, as in kafka-log-dirs.", hidden=True)
+]
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -45,10 +47,12 @@ def describe(
     *,
     broker: Brokers = (),
     topic: Annotated[
-        tuple[str, ...], Argument("Only replicas of this topic: a name or a shell pattern.", "TOPIC")
+        tuple[str, ...], Argument("List only replicas of this topic: a name or a shell pattern.", "TOPIC")
     ] = (),
     broker_list: BrokerList = None,
-    topic_list: Annotated[str | None, Argument("Comma-separated topics, as in kafka-log-dirs.", hidden=True)] = None,
+    topic_list: Annotated[
+        str | None, Argument("Select these topics: comma-separated names, as in kafka-log-dirs.", hidden=True)
+    ] = None,
     describe: Annotated[
         bool, Argument("Accepted for compatibility with kafka-log-dirs; has no effect.", hidden=True)
     ] = False,
@@ -91,7 +95,7 @@ def move(
     broker: Annotated[int, Argument("Id of the broker that holds the replicas.", "BROKER")],
     to: Annotated[str | None, Argument("The log directory to move the replicas to.", "PATH")] = None,
     throttle: Annotated[
-        str | None, Argument("Limit copying between log directories to this many bytes per second: 50MiB.", "RATE")
+        str | None, Argument("Throttle copying between log directories, in bytes per second, such as 50MiB.", "RATE")
     ] = None,
     allow: Allow = (),
 ) -> Operation:

@@ -30,13 +30,15 @@ _MirrorOption = Annotated[
 _Source = Annotated[
     str | None,
     Argument(
-        "The source cluster: a context, or HOST:PORT,... Default: the --from of `mirror run`.", "CLUSTER", "--from"
+        "The source cluster: a context name, or HOST:PORT,... Default: the source given to `logctl mirror run`.",
+        "CLUSTER",
+        "--from",
     ),
 ]
 _Topics = Annotated[
-    tuple[str, ...], Argument("Only source topics that match this shell pattern.", "PATTERN", option="--topic")
+    tuple[str, ...], Argument("Select only source topics that match this shell pattern.", "PATTERN", option="--topic")
 ]
-_Groups = Annotated[tuple[str, ...], Argument("Only groups that match this shell pattern.", "PATTERN", "--group")]
+_Groups = Annotated[tuple[str, ...], Argument("Show only groups that match this shell pattern.", "PATTERN", "--group")]
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -63,7 +65,9 @@ def status(
     source: _Source = None,
     topics: _Topics = (),
     partitions: Annotated[bool, Argument("Show a row for each partition.")] = False,
-    source_lost: Annotated[bool, Argument("Do not connect to the source; show the last reported figures.")] = False,
+    source_lost: Annotated[
+        bool, Argument("Do not connect to the source cluster; show the status that the mirror last reported.")
+    ] = False,
 ) -> View:
     """Show how far each topic is behind its source, what a failover would lose now, and why a partition has stopped.
 
@@ -84,7 +88,9 @@ def groups(
     *,
     source: _Source = None,
     groups: _Groups = (),
-    source_lost: Annotated[bool, Argument("Do not connect to the source; use the last offsets read there.")] = False,
+    source_lost: Annotated[
+        bool, Argument("Do not connect to the source cluster; use the group offsets that the mirror last read there.")
+    ] = False,
 ) -> View:
     """Show each consumer group's offsets on the source, their translation, and its offsets on the target."""
     from logctl.admin.mirrors.groups import mirror_groups
@@ -95,7 +101,10 @@ def groups(
 @read(TRANSLATED_OFFSETS, example="orders:0=1500 orders:1=1380 --to new")
 def translate(
     session: Session,
-    offsets: Annotated[tuple[str, ...], Argument("Offsets on the source.", "TOPIC:PARTITION=OFFSET")],
+    offsets: Annotated[
+        tuple[str, ...],
+        Argument("The source cluster's offsets to translate into target cluster offsets.", "TOPIC:PARTITION=OFFSET"),
+    ],
     *,
     mirror: _MirrorOption = None,
 ) -> View:
@@ -117,7 +126,9 @@ def verify(
     source: _Source = None,
     topics: _Topics = (),
     partitions: Annotated[bool, Argument("Show a row for each partition.")] = False,
-    strict: Annotated[bool, Argument("Also fail if a record is not copied yet, or could not be compared.")] = False,
+    strict: Annotated[
+        bool, Argument("Also fail if a source record is not mirrored yet, or could not be compared with its copy.")
+    ] = False,
 ) -> View:
     """Compare the records of the source with their copies: key, value, headers, timestamp, order and offset map.
 
@@ -143,13 +154,17 @@ def failover(
     *,
     source: _Source = None,
     source_lost: Annotated[
-        bool, Argument("Fail over without the source, and give up the records that have not been copied.")
+        bool, Argument("Fail over without the source cluster, and give up the records that have not been copied.")
     ] = False,
     quiet_period: Annotated[
-        str | None, Argument("Refuse if the source receives a record within this time. Default: 2s.", "DURATION")
+        str | None,
+        Argument(
+            "Watch the source cluster for this long, and refuse the failover if it receives a record. Default: 2s.",
+            "DURATION",
+        ),
     ] = None,
 ) -> Unresolved:
-    """Stop a mirror for good, and move the consumer groups to the target.
+    """Stop a mirror permanently, and move the consumer groups to the target.
 
     Stop the source's producers and consumers first. The command waits until every record has been copied, stops the
     mirror, commits each group's translated offsets, and applies the settings and ACLs that were held back. While it
@@ -164,7 +179,8 @@ def failover(
 @change(risk=Risk.DESTRUCTIVE, example={"topics": ["orders:3"]})
 def resume(
     topics: Annotated[
-        tuple[str, ...], Argument("Source topics, or some of their partitions: orders:0,3.", "TOPIC[:0,1]")
+        tuple[str, ...],
+        Argument("Source topics to resume, each with optional partition numbers, such as orders:0,3.", "TOPIC[:0,1]"),
     ],
     *,
     mirror: _MirrorOption = None,
@@ -182,7 +198,7 @@ def resume(
 def delete(
     mirror: Annotated[str, Argument("The name of the mirror.", "MIRROR")],
     *,
-    if_exists: Annotated[bool, Argument("Accept a mirror that does not exist.")] = False,
+    if_exists: Annotated[bool, Argument("Do not fail if the mirror does not exist.")] = False,
 ) -> Unresolved:
     """Delete a mirror's definition, positions and offset map. The copied topics and the groups' offsets remain.
 

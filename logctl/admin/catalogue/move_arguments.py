@@ -8,7 +8,7 @@ from logctl.admin.changes.arguments import Argument
 
 Places = Annotated[
     tuple[str, ...],
-    Argument("Topics, each with optional partition numbers: orders or orders:0,1.", "TOPIC[:PARTITION,...]"),
+    Argument("Topics, each with optional partition numbers, such as orders or orders:0,1.", "TOPIC[:PARTITION,...]"),
 ]
 Throttle = Annotated[
     str | None,
@@ -24,9 +24,9 @@ ThrottleOrDefault = Annotated[
 ]
 Batch = Annotated[int | None, Argument("Move at most N partitions at a time.", "N")]
 PerBroker = Annotated[int, Argument("Let each broker send or receive at most N partitions at a time.", "N")]
-Tolerance = Annotated[int, Argument("How far a broker's load may differ from its even share, in percent.", "PERCENT")]
+Tolerance = Annotated[int, Argument("Percentage by which a broker's load may differ from an even share.", "PERCENT")]
 Pinned = Annotated[tuple[str, ...], Argument("Do not move replicas of this topic: a name or a shell pattern.", "TOPIC")]
 Allow = Annotated[
-    tuple[str, ...], Argument("Proceed even if this safety check fails, such as disk, racks or min-isr.", "GATE")
+    tuple[str, ...], Argument("Proceed even if this safety check (such as disk, racks or min-isr) fails.", "GATE")
 ]
 PER_BROKER = 20

@@ -36,8 +36,8 @@ Blocking = Annotated[bool, Argument("Restart a node even if that makes partition
 NodeTimeout = Annotated[
     str | None,
     Argument(
-        "Longest time for one node to restart, and then to catch up without progress. Default: 10m; for a plain "
-        "restart of local nodes, the value of --timeout.",
+        "Longest wait for a node to restart, and longest time without progress while its replicas catch up. "
+        "Default: 10m; for `logctl node restart` of local nodes, the value of --timeout.",
         "DURATION",
     ),
 ]
@@ -48,7 +48,7 @@ RollingData = Annotated[
     str | None,
     Argument(
         "Data folder of local nodes, as given to `logctl up`. Default: the machines in the `nodes` list of the context "
-        "(saved connection), or else the folder of the connected cluster.",
+        "in use, or else the folder of the connected cluster.",
         "DIR",
     ),
 ]
@@ -60,7 +60,7 @@ RollingData = Annotated[
 class BrokerFacts(TypedDict):
     id: int
     host: str
-    rack: Annotated[str | None, "broker id of the leader; null if the partition has no leader"]
+    rack: Annotated[str | None, "the broker's rack; null if the broker has no rack"]
     controller: Annotated[bool, "whether the broker is the active controller"]
     leaders: Annotated[int, "number of partitions that the broker leads"]
     replicas: Annotated[int, "number of replicas on the broker"]
@@ -142,7 +142,7 @@ def describe(
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
 def drain(
-    node: Annotated[int, Argument("Id of the node to drain.", "NODE")],
+    node: Annotated[int, Argument("Id of the node to move all replicas off.", "NODE")],
     *,
     throttle: ThrottleOrDefault = None,
     per_broker: PerBroker = PER_BROKER,
@@ -169,7 +169,7 @@ def drain(
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB"})
 def undrain(
-    node: Annotated[int, Argument("Id of the broker to undrain.", "NODE")],
+    node: Annotated[int, Argument("Id of the drained broker that may receive replicas again.", "NODE")],
     *,
     throttle: ThrottleOrDefault = None,
     per_broker: PerBroker = PER_BROKER,
@@ -217,7 +217,7 @@ def decommission(
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB", "batch": 20})
 def fill(
-    node: Annotated[int, Argument("Id of the broker to fill.", "NODE")],
+    node: Annotated[int, Argument("Id of the broker that receives the replicas.", "NODE")],
     *,
     throttle: ThrottleOrDefault = None,
     per_broker: PerBroker = PER_BROKER,
@@ -238,7 +238,7 @@ def fill(
 
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4})
-def demote(node: Annotated[int, Argument("Id of the broker to demote.", "NODE")]) -> Operation:
+def demote(node: Annotated[int, Argument("Id of the broker that gives up partition leadership.", "NODE")]) -> Operation:
     """Move partition leadership off a broker, for example before maintenance. No replica is moved.
 
     The broker moves to the end of the partitions' replica lists; `logctl audit undo` restores the previous order.
@@ -273,11 +273,14 @@ def restart(
     data: RollingData = None,
     node_timeout: NodeTimeout = None,
     ssh: Annotated[
-        bool, Argument("Restart nodes only over SSH: fail if the context (saved connection) lists no machines.")
+        bool, Argument("Restart nodes only over SSH: fail if the context lists no machines.")
     ] = False,
     before: Annotated[
         tuple[str, ...],
-        Argument("A command to run over SSH on each machine before its restart; repeat for each argument.", "TEXT"),
+        Argument(
+            "Run this command over SSH on each machine before its node restarts; repeat the option for each argument.",
+            "TEXT",
+        ),
     ] = (),
 ) -> Unresolved:
     """Restart nodes one at a time, the active controller last, on this machine or over SSH.
@@ -295,10 +298,14 @@ def restart(
 @change(risk=Risk.DISRUPTIVE, example={"to": "apache"})
 def switch_engine(
     nodes: Annotated[
-        tuple[str, ...], Argument("Ids of the nodes to switch, or names of their machines. Default: all nodes.", "NODE")
+        tuple[str, ...],
+        Argument("Ids or machine names of the nodes whose broker engine is switched. Default: all nodes.", "NODE"),
     ] = (),
     *,
-    to: Annotated[Literal["apache", "logctl"], Argument("The new engine: apache (Apache Kafka) or logctl (bundled).")],
+    to: Annotated[
+        Literal["apache", "logctl"],
+        Argument("The broker engine to switch to: apache (Apache Kafka) or logctl (bundled)."),
+    ],
     kafka_home: MachineKafkaHome = None,
     blocking: Blocking = False,
     data: RollingData = None,
@@ -343,7 +350,11 @@ def upgrade(
 def secure(
     stage: Annotated[
         Literal["allow", "prefer", "require"],
-        Argument("How strictly the nodes enforce TLS and logins: first allow, then prefer, then require.", "STAGE"),
+        Argument(
+            "The security stage, in this order: allow (clients may use TLS and log in), prefer (the nodes also use TLS "
+            "between each other), require (clients without a login are refused).",
+            "STAGE",
+        ),
     ],
     *,
     blocking: Blocking = False,
@@ -367,7 +378,7 @@ def secure(
 def install(
     nodes: Annotated[
         tuple[str, ...],
-        Argument("Names or node ids of machines in the `nodes` list of the context (saved connection).", "NODE"),
+        Argument("Names or node ids of machines in the `nodes` list of the context.", "NODE"),
     ],
     *,
     executable: Annotated[
@@ -395,12 +406,15 @@ def install(
     ] = False,
     ca: Annotated[
         str | None,
-        Argument("As --secure, with the CA in this folder (ca.pem and ca.key) instead of a new CA.", "DIR"),
+        Argument(
+            "Set up TLS, logins and ACLs (implies --secure) with the existing CA in this folder: ca.pem and ca.key.",
+            "DIR",
+        ),
     ] = None,
 ) -> Unresolved:
     """Install a node on remote machines over SSH, and start the node as a systemd service.
 
-    The machines must have Python and be in the `nodes` list of the context (the saved connection settings). A new node
+    The machines must have Python and be in the `nodes` list of the context. A new node
     joins the cluster if that runs. An installed node gets the rack, roles, listeners and settings of that list, keeps
     its other settings and its engine, and is not restarted. Undoing an installation keeps the node's data.
     """
@@ -411,7 +425,10 @@ def install(
 
 Machines = Annotated[
     tuple[str, ...],
-    Argument("Names or node ids of machines in the `nodes` list of the context. Default: all nodes.", "NODE"),
+    Argument(
+        "Names or node ids of machines in the `nodes` list of the context. Default: all nodes.",
+        "NODE",
+    ),
 ]
 
 
@@ -420,12 +437,18 @@ def diff(
     session: Session,
     nodes: Machines = (),
     *,
-    exit_code: Annotated[bool, Argument("Exit with code 3 if a machine differs from the context.")] = False,
+    exit_code: Annotated[
+        bool,
+        Argument(
+            "Exit with code 3 if a machine's settings or systemd unit differ from what the `nodes` list of the context "
+            "specifies."
+        ),
+    ] = False,
 ) -> View:
     """Show the lines in which the settings and the systemd unit of machines differ from the context's `nodes` list.
 
     The machines are read over SSH, and nothing is changed. Secrets are not shown. The column INSTALL says whether
-    `logctl node install` writes the value of the context (the saved connection settings), or keeps the machine's.
+    `logctl node install` writes the value of the context, or keeps the machine's.
     """
     from logctl.admin.remote.drift import drift_view
 
@@ -437,9 +460,10 @@ def diff(
 def renew_certificates(
     nodes: Machines = (),
     *,
-    days: Annotated[int, Argument("Days for which the new certificates are valid.", "N")] = 825,
+    days: Annotated[int, Argument("Number of days for which the new certificates are valid.", "N")] = 825,
     ca: Annotated[
-        str | None, Argument("Folder with the cluster's CA (ca.pem and ca.key), if logctl does not have it.", "DIR")
+        str | None,
+        Argument("Folder with the cluster's CA (ca.pem and ca.key), if logctl has not stored the CA.", "DIR"),
     ] = None,
     no_restart: Annotated[
         bool, Argument("Do not restart Apache Kafka nodes; they use the new certificate from their next start on.")

@@ -80,13 +80,17 @@ def list_(
     session: Session,
     partitions: Places = (),
     *,
-    topic: Annotated[tuple[str, ...], Argument("Only partitions of this topic.", "TOPIC")] = (),
-    under_replicated: Annotated[bool, Argument("Only partitions with a replica that is out of sync.")] = False,
-    offline: Annotated[bool, Argument("Only partitions without a running leader.")] = False,
-    under_min_isr: Annotated[bool, Argument("Only partitions with an ISR smaller than min.insync.replicas.")] = False,
-    at_min_isr: Annotated[bool, Argument("Only partitions with an ISR size equal to min.insync.replicas.")] = False,
-    no_preferred_leader: Annotated[bool, Argument("Only partitions not led by their preferred replica.")] = False,
-    leader: Annotated[int | None, Argument("Only partitions that this broker leads.", "BROKER")] = None,
+    topic: Annotated[tuple[str, ...], Argument("List only partitions of this topic.", "TOPIC")] = (),
+    under_replicated: Annotated[bool, Argument("List only partitions with a replica that is out of sync.")] = False,
+    offline: Annotated[bool, Argument("List only partitions without a running leader.")] = False,
+    under_min_isr: Annotated[
+        bool, Argument("List only partitions with an ISR smaller than min.insync.replicas.")
+    ] = False,
+    at_min_isr: Annotated[
+        bool, Argument("List only partitions with an ISR size equal to min.insync.replicas.")
+    ] = False,
+    no_preferred_leader: Annotated[bool, Argument("List only partitions not led by their preferred replica.")] = False,
+    leader: Annotated[int | None, Argument("List only partitions that this broker leads.", "BROKER")] = None,
     exclude_internal: ExcludeInternal = False,
 ) -> View:
     """List partitions with their leaders, replicas and faults.
@@ -176,7 +180,7 @@ def move(
     partitions: Places = (),
     *,
     to: Annotated[
-        str | None, Argument("Broker ids of the new replicas, the preferred leader first: 2,3,1.", "BROKER,...")
+        str | None, Argument("Broker ids of the new replicas, preferred leader first, such as 2,3,1.", "BROKER,...")
     ] = None,
     throttle: ThrottleOrDefault = None,
     per_broker: PerBroker = PER_BROKER,
@@ -250,7 +254,9 @@ def balance(
 def transfer_leader(
     partitions: Places,
     *,
-    to: Annotated[int, Argument("Id of the new leader, which must have an in-sync replica.", "BROKER")],
+    to: Annotated[
+        int, Argument("Id of the broker that becomes the leader; the broker must have an in-sync replica.", "BROKER")
+    ],
 ) -> Operation:
     """Make a broker the preferred leader of partitions, and elect it. Nothing is copied."""
     from logctl.admin.moves.leader_transfer import TransferLeader

@@ -20,7 +20,10 @@ _Queries = Annotated[
 ]
 _Patterns = Annotated[
     tuple[str, ...],
-    Argument("Ids of queries, names of their streams or tables, or shell patterns. Default: all.", "QUERY"),
+    Argument(
+        "Query ids, names of the streams or tables that queries write to, or shell patterns. Default: all queries.",
+        "QUERY",
+    ),
 ]
 _All = Annotated[bool, Argument("Select all queries.", option="--all")]
 
@@ -56,10 +59,14 @@ def describe(session: Session, queries: _Patterns = ()) -> View:
     example={"statement": "CREATE STREAM orders (id INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')"},
 )
 def apply(
-    statement: Annotated[str | None, Argument("One statement, or several with semicolons.", "STATEMENT")] = None,
+    statement: Annotated[
+        str | None, Argument("One SQL statement, or several statements separated by semicolons.", "STATEMENT")
+    ] = None,
     *,
-    file: Annotated[str | None, Argument("Read the statements from this file; '-' reads stdin.", "FILE")] = None,
-    engine: Annotated[Literal["logctl", "flink"], Argument("The engine of new queries.")] = "logctl",
+    file: Annotated[str | None, Argument("Read the SQL statements from this file; '-' reads stdin.", "FILE")] = None,
+    engine: Annotated[
+        Literal["logctl", "flink"], Argument("The engine that runs new queries: logctl's SQL service or Apache Flink.")
+    ] = "logctl",
 ) -> Unresolved:
     """Create streams, tables and continuous queries. A definition that exists already is left unchanged.
 
@@ -92,8 +99,10 @@ def terminate(
     queries: _Queries = (),
     *,
     every: _All = False,
-    if_exists: Annotated[bool, Argument("Accept a query that does not exist.")] = False,
-    keep_job: Annotated[bool, Argument("Do not stop Flink jobs; use this if the gateway is gone.")] = False,
+    if_exists: Annotated[bool, Argument("Do not fail if a query does not exist.")] = False,
+    keep_job: Annotated[
+        bool, Argument("Do not stop the queries' Flink jobs; use this if the Flink SQL gateway no longer exists.")
+    ] = False,
 ) -> Unresolved:
     """End continuous queries and delete their state. Their streams, tables and topics remain."""
     from logctl.admin.sql.control import QuerySelection, TerminateQueries
@@ -103,14 +112,16 @@ def terminate(
 
 @change(risk=Risk.DESTRUCTIVE, example={"query": "totals", "start": "earliest"})
 def restart(
-    query: Annotated[str, Argument("The id of the query, or the name of its stream or table.", "QUERY")],
+    query: Annotated[
+        str, Argument("The id of the query, or the name of the stream or table that the query writes to.", "QUERY")
+    ],
     *,
     start: Annotated[
         Literal["earliest", "committed", "latest"],
         Argument(
-            "Where to start in streams: earliest, committed (behind the last result) or latest.",
+            "Where the query starts in its input streams: at the earliest, its last committed, or the latest offsets.",
             option="--from",
-            missing="no start was named",
+            missing="no start position was given",
             missing_hint="add --from earliest, --from committed or --from latest",
         ),
     ],

@@ -184,8 +184,8 @@ def execute(
     balance: Annotated[
         Literal["bytes", "replicas", "rate", "bytes,rate"] | None,
         Argument(
-            "Spread each topic evenly, then balance the brokers by bytes, replica count or write rate. "
-            "bytes,rate: by bytes, and within that tolerance by write rate."
+            "Spread each topic's replicas evenly, then balance the brokers by bytes, replica count or write rate. "
+            "'bytes,rate' balances by bytes first, then by write rate as far as the bytes stay balanced."
         ),
     ] = None,
     drain: Annotated[tuple[str, ...], Argument("Move all replicas off this broker.", "BROKER")] = (),
@@ -194,7 +194,7 @@ def execute(
     ] = None,
     replication_factor: Annotated[Pairs, Argument("Change the replication factor of TOPIC to N.", "TOPIC=N")] = None,
     repair_racks: Annotated[bool, Argument("Spread each partition's replicas evenly across racks.")] = False,
-    leaders: Annotated[bool, Argument("Balance the preferred leaders of each topic, then of the brokers.")] = False,
+    leaders: Annotated[bool, Argument("Balance preferred leaders over the brokers: per topic, then in total.")] = False,
     tolerance: Tolerance = 5,
     pin: Pinned = (),
     exclude: Annotated[tuple[str, ...], Argument("Move no replica to or from this broker.", "BROKER")] = (),
@@ -225,10 +225,10 @@ def execute(
         return ContinuableMoves(Reassign(goal, limits))
     if goal != MoveGoal():
         raise UsageError(
-            "a reassignment file cannot be combined with a goal such as --balance or --drain",
-            "leave out the goal, or the file",
+            "a reassignment file cannot be combined with options that compute a reassignment, such as --balance",
+            "leave out these options, or the file",
         )
-    return ContinuableMoves(Reassign(None, limits, read_reassignment(file), f"reassign as in {file}"))
+    return ContinuableMoves(Reassign(None, limits, read_reassignment(file), f"reassign the partitions in {file}"))
 
 
 def _number(text: str, option: str) -> int:

@@ -25,9 +25,9 @@ class PartitionOffsets(TypedDict):
     earliest: Annotated[int, "the log start offset"]
     latest: Annotated[int, "the offset that the partition's next record will get"]
     stable: Annotated[int, "the last stable offset, up to which read_committed consumers can read"]
-    offset: Annotated[int | None, "the offset looked up with --time; null if all records are older than that time"]
-    timestamp_ms: Annotated[int | None, "timestamp of the record found with --time; null if none was found"]
-    leader_epoch: Annotated[int | None, "leader epoch of the record found with --time; null if unknown"]
+    offset: Annotated[int | None, "the offset found for the requested time; null if all records are older"]
+    timestamp_ms: Annotated[int | None, "timestamp of the record found for the requested time; null if none was found"]
+    leader_epoch: Annotated[int | None, "leader epoch of the record found for the requested time; null if unknown"]
 
 
 OFFSETS = Listing(
@@ -63,7 +63,7 @@ def offsets(
     ] = None,
     partitions: PartitionNumbers = (),
     numbers: Annotated[
-        str | None, Argument("Only these partition numbers, separated by commas.", "0,1", "--partitions", hidden=True)
+        str | None, Argument("Show only these partitions: comma-separated numbers.", "0,1", "--partitions", hidden=True)
     ] = None,
     exclude_internal: Annotated[
         bool, Argument("Leave out internal topics.", aliases=("--exclude-internal-topics",))

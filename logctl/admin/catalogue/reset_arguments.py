@@ -10,7 +10,9 @@ ToLatest = Annotated[bool, Argument("Reset to the latest offset of each partitio
 ToOffset = Annotated[int | None, Argument("Reset each partition to this offset.", "N")]
 ShiftBy = Annotated[int | None, Argument("Shift the committed offsets by N; a negative N moves back.", "N")]
 ToDatetime = Annotated[
-    str | None, Argument("Reset to the first record at or after this time: 2026-01-31T12:00:00 (UTC).", "TIME")
+    str | None, Argument("Reset to the first record at or after this time, such as 2026-01-31T12:00:00 (UTC).", "TIME")
 ]
-ByDuration = Annotated[str | None, Argument("Reset to the current time minus this duration: PT1H, P1D or 1h.", "PT1H")]
+ByDuration = Annotated[
+    str | None, Argument("Reset to the offsets of this long ago: a duration such as PT1H, P1D or 1h.", "PT1H")
+]
 FromFile = Annotated[str | None, Argument("Reset to the offsets in this CSV file; '-' reads stdin.", "FILE")]

@@ -20,20 +20,23 @@ if TYPE_CHECKING:
 _Level = Literal["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"]
 _Subject = Annotated[str, Argument("The name of the subject.", "SUBJECT")]
 _Subjects = Annotated[tuple[str, ...], Argument("The names of the subjects.", "SUBJECT")]
-_Patterns = Annotated[tuple[str, ...], Argument("Names or shell patterns of subjects. Default: all.", "SUBJECT")]
+_Patterns = Annotated[tuple[str, ...], Argument("Subject names or shell patterns. Default: all subjects.", "SUBJECT")]
 _SchemaFile = Annotated[str, Argument("The schema file; '-' reads stdin.", "FILE")]
 _Format = Annotated[
     Literal["avro", "json", "protobuf"] | None,
-    Argument("The format of the file. Default: by its extension, .avsc, .json or .proto.", option="--format"),
+    Argument("The schema file's format. Default: from its extension, .avsc, .json or .proto.", option="--format"),
 ]
 _References = Annotated[
     Mapping[str, str] | None,
     Argument(
-        "A referenced schema: the type name, import or $ref, and its subject. Default version: the latest.",
+        "A registered schema that the schema file refers to. NAME is the Avro type name, Protobuf import or JSON "
+        "Schema $ref in the file. Default VERSION: the latest.",
         "NAME=SUBJECT[:VERSION]",
     ),
 ]
-_Globally = Annotated[bool, Argument("Change the setting of the whole registry.", option="--global")]
+_Globally = Annotated[
+    bool, Argument("Apply the change to the whole schema registry, not to single subjects.", option="--global")
+]
 
 
 # -- reads -------------------------------------------------------------------------------------------------------------
@@ -64,9 +67,13 @@ def versions(session: Session, subject: _Subject) -> View:
 def show(
     session: Session,
     subject: Annotated[str | None, Argument("The name of the subject.", "SUBJECT")] = None,
-    version: Annotated[str | None, Argument("A version number. Default: latest.", "VERSION")] = None,
+    version: Annotated[
+        str | None, Argument("The version of the subject to show. Default: the latest version.", "VERSION")
+    ] = None,
     *,
-    schema_id: Annotated[int | None, Argument("Show the schema with this id instead.", "ID", option="--id")] = None,
+    schema_id: Annotated[
+        int | None, Argument("Show the schema with this id, instead of a version of a subject.", "ID", option="--id")
+    ] = None,
 ) -> View:
     """Print a schema. Its version, id and references go to stderr."""
     from logctl.admin.schemas.reads import schema_view
@@ -79,11 +86,17 @@ def diff(
     session: Session,
     subject: _Subject,
     old: Annotated[
-        str | None, Argument("The old version. Default: the one before the latest; with --file the latest.", "OLD")
+        str | None,
+        Argument(
+            "The older version to compare. Default: the version before the latest; with --file, the latest version.",
+            "OLD",
+        ),
     ] = None,
-    new: Annotated[str | None, Argument("The new version. Default: latest.", "NEW")] = None,
+    new: Annotated[str | None, Argument("The newer version to compare. Default: the latest version.", "NEW")] = None,
     *,
-    file: Annotated[str | None, Argument("Compare the old version with this file; '-' reads stdin.", "FILE")] = None,
+    file: Annotated[
+        str | None, Argument("Compare a version of the subject with this schema file; '-' reads stdin.", "FILE")
+    ] = None,
     file_format: _Format = None,
     reference: _References = None,
     exit_code: Annotated[bool, Argument("Exit with code 3 if the schemas differ.")] = False,
@@ -110,19 +123,28 @@ def check(
     session: Session,
     file: _SchemaFile,
     *,
-    subject: Annotated[str | None, Argument("Compare with the versions of this subject.", "SUBJECT")] = None,
+    subject: Annotated[
+        str | None, Argument("Check the schema against the registered versions of this subject.", "SUBJECT")
+    ] = None,
     against: Annotated[
-        tuple[str, ...], Argument("Compare with this earlier schema file, without a registry; oldest first.", "FILE")
+        tuple[str, ...],
+        Argument(
+            "Check against this earlier schema file, without a registry; give several files oldest first.", "FILE"
+        ),
     ] = (),
     level: Annotated[
         _Level | None,
-        Argument("The compatibility level. Default: the subject's; between files BACKWARD.", "COMPATIBILITY"),
+        Argument(
+            "The compatibility level to check. Default: the subject's level, or BACKWARD for a check against files.",
+            "COMPATIBILITY",
+        ),
     ] = None,
     file_format: _Format = None,
     reference: Annotated[
         Mapping[str, str] | None,
         Argument(
-            "A referenced schema: the type name, import or $ref, and its subject; with --against, its file.",
+            "A schema that the schema file refers to. NAME is the Avro type name, Protobuf import or JSON Schema $ref "
+            "in the file. With --against, give the referenced schema's file instead of SUBJECT.",
             "NAME=SUBJECT[:VERSION]",
         ),
     ] = None,
@@ -144,7 +166,8 @@ def check(
 def settings(
     session: Session,
     subjects: Annotated[
-        tuple[str, ...], Argument("The subjects. Default: those with a level or mode of their own.", "SUBJECT")
+        tuple[str, ...],
+        Argument("Subject names. Default: all subjects with their own compatibility level or mode.", "SUBJECT"),
     ] = (),
 ) -> View:
     """Show the compatibility level and the mode of the registry and of subjects."""
@@ -157,7 +180,12 @@ def settings(
 def export(
     session: Session,
     directory: Annotated[
-        str, Argument("A new or empty folder, or an earlier export to replace.", "DIR", missing="no folder was named")
+        str,
+        Argument(
+            "The folder to write to: new, empty, or with an earlier export, which is replaced.",
+            "DIR",
+            missing="no folder was named",
+        ),
     ],
     subjects: _Patterns = (),
 ) -> View:
@@ -181,7 +209,7 @@ def register(
     *,
     file_format: _Format = None,
     reference: _References = None,
-    normalize: Annotated[bool, Argument("Have the registry normalize the schema first.")] = False,
+    normalize: Annotated[bool, Argument("Let the registry normalize the schema before registering it.")] = False,
 ) -> Unresolved:
     """Register a schema as the next version of a subject, unless the subject has that schema.
 
@@ -199,8 +227,8 @@ def delete(
     subjects: _Subjects,
     *,
     version: Annotated[int | None, Argument("Delete only this version of the subject.", "VERSION")] = None,
-    permanent: Annotated[bool, Argument("Remove the schemas for good; this cannot be undone.")] = False,
-    if_exists: Annotated[bool, Argument("Accept a subject or version that does not exist.")] = False,
+    permanent: Annotated[bool, Argument("Delete the schemas permanently; this cannot be undone.")] = False,
+    if_exists: Annotated[bool, Argument("Do not fail if a subject or version does not exist.")] = False,
 ) -> Operation:
     """Delete subjects, or one version. A version that another schema refers to is refused.
 
@@ -217,7 +245,8 @@ def compatibility(
     level: Annotated[
         Literal[_Level, "default"],
         Argument(
-            "BACKWARD, FORWARD or FULL, each also with _TRANSITIVE; NONE; or `default` for the registry's level.",
+            "The new compatibility level: BACKWARD, FORWARD or FULL, each also with the suffix _TRANSITIVE; NONE; or "
+            "`default` for the registry's level.",
             "COMPATIBILITY",
             missing="no compatibility level was named",
             missing_hint="to see the current levels, run `logctl schema settings`",
@@ -236,7 +265,7 @@ def mode(
     mode: Annotated[
         Literal["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", "default"],
         Argument(
-            "READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, or `default` for the registry's mode.",
+            "The new mode: READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, or `default` for the registry's mode.",
             "REGISTRY-MODE",
             missing="no mode was named",
             missing_hint="to see the current modes, run `logctl schema settings`",
@@ -245,7 +274,7 @@ def mode(
     subjects: _Subjects = (),
     *,
     globally: _Globally = False,
-    force: Annotated[bool, Argument("Set the mode IMPORT although schemas exist.")] = False,
+    force: Annotated[bool, Argument("Set the mode IMPORT even if schemas are already registered.")] = False,
 ) -> Operation:
     """Set the mode of subjects, or of the whole registry. Producers can register schemas only in READWRITE."""
     return _setting("mode", mode, subjects, globally, force)
@@ -265,7 +294,9 @@ def import_(
         str, Argument("A folder that `logctl schema export` wrote.", "DIR", missing="no folder was named")
     ],
     *,
-    keep_global: Annotated[bool, Argument("Leave the level and the mode of the whole registry unchanged.")] = False,
+    keep_global: Annotated[
+        bool, Argument("Leave the registry's global compatibility level and mode unchanged.")
+    ] = False,
 ) -> Unresolved:
     """Add the schemas of an export with their ids and versions, and set its levels and modes.
 

@@ -17,12 +17,14 @@ def apply(
     files: Annotated[
         tuple[str, ...],
         Argument(
-            "State files in YAML or JSON, or folders of them; '-' reads stdin.", "FILE", missing="no file was named"
+            "State files in YAML or JSON, or folders of such files; '-' reads stdin.",
+            "FILE",
+            missing="no state file was named",
         ),
     ],
     *,
     delete: Annotated[
-        bool, Argument("Also delete resources that match a file's `scope` patterns but are not declared.")
+        bool, Argument("Also delete resources that match a state file's `scope` patterns but are in no state file.")
     ] = False,
 ) -> Unresolved:
     """Change the cluster to match state files, which declare resources such as topics and ACLs.

@@ -25,7 +25,7 @@ Patterns = Annotated[
 InputTopics = Annotated[
     tuple[str, ...],
     Argument(
-        "Reset the offsets of this topic. Default: all topics that the application reads.",
+        "Reset the application's offsets in this input topic. Default: all topics that the application reads.",
         "TOPIC",
         also=("--input-topics",),
     ),
@@ -33,7 +33,7 @@ InputTopics = Annotated[
 IntermediateTopics = Annotated[
     tuple[str, ...],
     Argument(
-        "Skip to the end of this topic, which the application both writes and reads.",
+        "Move the application's offsets to the end of this topic, which the application both writes and reads.",
         "TOPIC",
         also=("--intermediate-topics",),
     ),
@@ -67,7 +67,7 @@ def describe(session: Session, applications: Patterns = ()) -> View:
     """Show Kafka Streams applications with their instances, threads and tasks, input topics and internal topics.
 
     A '?' marks a topic that is named like an internal topic, but may belong to another application or to a user.
-    Brokers do not know an application's output topics.
+    Brokers do not report an application's output topics.
     """
     found = _described(session, applications)
     return DESCRIBED.view(found.items, found.failures, cluster_id=session.cluster.cluster_id)
@@ -84,22 +84,28 @@ def _described(session: Session, applications: Sequence[str]) -> DescribedApplic
 
 @change(risk=Risk.DESTRUCTIVE, example={"application": "word-count"})
 def reset(
-    application: Annotated[str, Argument("The application id.", "APPLICATION", also=("--application-id",))],
+    application: Annotated[
+        str, Argument("The application.id of the Kafka Streams application.", "APPLICATION", also=("--application-id",))
+    ],
     *,
     input_topic: InputTopics = (),
     intermediate_topic: IntermediateTopics = (),
     internal_topic: InternalTopics = (),
     keep_topic: Annotated[
-        tuple[str, ...], Argument("Do not delete the topics with this name or shell pattern.", "TOPIC")
+        tuple[str, ...], Argument("Do not delete the internal topics with this name or shell pattern.", "TOPIC")
     ] = (),
-    to_earliest: Annotated[bool, Argument("Reset to the earliest offsets. This is the default.")] = False,
+    to_earliest: Annotated[
+        bool, Argument("Reset the input topics to their earliest offsets. This is the default.")
+    ] = False,
     to_latest: ToLatest = False,
     to_offset: ToOffset = None,
     shift_by: ShiftBy = None,
     to_datetime: ToDatetime = None,
     by_duration: ByDuration = None,
     from_file: FromFile = None,
-    force: Annotated[bool, Argument("First remove the members that stopped instances have left in the group.")] = False,
+    force: Annotated[
+        bool, Argument("Before the reset, remove all members, such as stopped instances, from the application's group.")
+    ] = False,
 ) -> Unresolved:
     """Reset a stopped Kafka Streams application: set its input offsets and delete its internal topics.
 
@@ -122,7 +128,7 @@ def reset(
     target, *others = [target for target in targets if target is not None] or [ResetTarget(ResetTo.EARLIEST)]
     if others:
         raise UsageError(
-            f"at most one reset target is allowed: {len(others) + 1} were given",
+            f"offsets can be reset to only one position, but {len(others) + 1} positions were given",
             "give one of --to-earliest, --to-latest, --to-offset, --shift-by, --to-datetime, --by-duration or "
             "--from-file",
         )

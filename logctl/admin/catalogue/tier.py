@@ -20,14 +20,19 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 Topics = Annotated[tuple[str, ...], Argument("The names of the topics.", "TOPIC")]
-TieredTopics = Annotated[tuple[str, ...], Argument("Topic names or patterns. Default: all tiered topics.", "TOPIC")]
-_STORE_HELP = "The store: a folder, or a URL such as s3://BUCKET/PREFIX."
+TieredTopics = Annotated[
+    tuple[str, ...], Argument("Topic names or shell patterns. Default: all tiered topics.", "TOPIC")
+]
+_STORE_HELP = "The remote storage: a folder, or a URL such as s3://BUCKET/PREFIX."
 _Store = Annotated[
-    str, Argument(_STORE_HELP, "URL", missing="no store was named", missing_hint="add --tier URL")
+    str, Argument(_STORE_HELP, "URL", missing="no remote storage was named", missing_hint="add --tier URL")
 ]
 _StoreSettings = Annotated[
     Mapping[str, str] | None,
-    Argument("A broker setting for the store's credentials, with a secret as env:NAME or file:PATH.", "NAME=VALUE"),
+    Argument(
+        "A broker setting with credentials for the remote storage; give a secret as env:NAME or file:PATH.",
+        "NAME=VALUE",
+    ),
 ]
 
 
@@ -39,7 +44,7 @@ def status(
     session: Session,
     topics: TieredTopics = (),
     *,
-    partitions: Annotated[bool, Argument("List each partition with its offsets.")] = False,
+    partitions: Annotated[bool, Argument("List each partition with its local and remote offsets.")] = False,
 ) -> View:
     """Show the local and remote bytes of tiered topics, their upload backlog, and errors with their remedies.
 
@@ -57,10 +62,13 @@ def verify(
     topics: TieredTopics = (),
     *,
     tier: Annotated[
-        str | None, Argument("The URL or folder of the store. Default: the store that the brokers report.", "URL")
+        str | None,
+        Argument("URL or folder of the remote storage. Default: the location that the brokers report.", "URL"),
     ] = None,
     tier_config: _StoreSettings = None,
-    read_all: Annotated[bool, Argument("Also read all bytes, and check checksums, offsets and indexes.")] = False,
+    read_all: Annotated[
+        bool, Argument("Also read the remote segments in full, and check their checksums, offsets and indexes.")
+    ] = False,
 ) -> View:
     """Find missing, damaged and orphaned objects, and offsets that are neither local nor in a remote segment.
 
@@ -92,16 +100,20 @@ def enable(
     topics: Topics,
     *,
     local_retention: Annotated[
-        str | None, Argument("Keep uploaded records on the disks for this long, such as 1d.", "DURATION")
+        str | None, Argument("Keep uploaded records on the brokers' disks for this long, such as 1d.", "DURATION")
     ] = None,
     local_size: Annotated[
-        str | None, Argument("Keep this much of each partition on the disks, such as 10GB.", "SIZE")
+        str | None, Argument("Keep this many bytes of each partition on the brokers' disks, such as 10GB.", "SIZE")
     ] = None,
     retention: Annotated[
-        str | None, Argument("Delete records at this age, also from remote storage: 365d, or unlimited.", "DURATION")
+        str | None,
+        Argument("Delete records at this age, also from remote storage; for example 365d, or unlimited.", "DURATION"),
     ] = None,
     retention_size: Annotated[
-        str | None, Argument("Limit each partition, local and remote together: 5TB, or unlimited.", "SIZE")
+        str | None,
+        Argument(
+            "Limit each partition's size on disk and in remote storage together, such as 5TB or unlimited.", "SIZE"
+        ),
     ] = None,
 ) -> Operation:
     """Upload the closed segments of topics to remote storage, or resume stopped uploads.
@@ -121,7 +133,9 @@ def enable(
 def disable(
     topics: Topics,
     *,
-    delete: Annotated[bool, Argument("Delete the remote segments, and so the records that are not on disk.")] = False,
+    delete: Annotated[
+        bool, Argument("Also delete the remote segments; records that are not on the brokers' disks are lost.")
+    ] = False,
 ) -> Operation:
     """Stop the uploads of topics, and keep their remote records readable.
 
@@ -136,20 +150,34 @@ def disable(
 
 @change(example={"topic": "orders", "tier": "/mnt/kafka-tier", "name": "orders-restored"})
 def restore(
-    topic: Annotated[str | None, Argument("The topic in the store. Default: list the store's topics.", "NAME")] = None,
+    topic: Annotated[
+        str | None,
+        Argument("The topic to restore from remote storage. Without NAME, the stored topics are listed.", "NAME"),
+    ] = None,
     *,
     tier: _Store,
     tier_config: _StoreSettings = None,
-    name: Annotated[str | None, Argument("Name of the new topic. Default: the same name.", "NEW", "--as")] = None,
-    topic_id: Annotated[str | None, Argument("The topic's id, if the store has several of this name.", "ID")] = None,
-    partitions: Annotated[int | None, Argument("Number of partitions. Default: as many as the store shows.")] = None,
-    replication_factor: Annotated[int | None, Argument("Replicas per partition. Default: the cluster's.")] = None,
+    name: Annotated[
+        str | None, Argument("Name of the new topic. Default: the name of the stored topic.", "NEW", "--as")
+    ] = None,
+    topic_id: Annotated[
+        str | None,
+        Argument("Id of the topic to restore, if the remote storage has several topics of the same name.", "ID"),
+    ] = None,
+    partitions: Annotated[
+        int | None,
+        Argument("Number of partitions of the new topic. Default: the highest stored partition number plus 1."),
+    ] = None,
+    replication_factor: Annotated[
+        int | None,
+        Argument("Replicas per partition of the new topic. Default: the broker's default.replication.factor."),
+    ] = None,
     config: Annotated[
         Mapping[str, str] | None,
         Argument("A setting of the new topic, such as remote.storage.enable=true.", "NAME=VALUE"),
     ] = None,
     skip_damaged: Annotated[
-        bool, Argument("Go on after missing or damaged objects and uncovered offsets, and report each.")
+        bool, Argument("Skip and report missing or damaged remote segments, and offsets that are in no segment.")
     ] = False,
 ) -> Unresolved:
     """Copy the uploaded records of a topic from a store into a new topic, in any cluster.
@@ -168,7 +196,7 @@ def restore(
 
     if topic is None:
         if config or skip_damaged or any(one is not None for one in (name, topic_id, partitions, replication_factor)):
-            raise UsageError("no topic was named", "give only --tier URL to list the store's topics")
+            raise UsageError("no topic was named", "give only --tier URL to list the topics in the remote storage")
         return UnnamedRestore(tier, tier_config or {})
     create = CreateTopic(topic if name is None else name, partitions, replication_factor, plain_settings(config or {}))
     return RestoreRequest(topic, topic_id, tier, tier_config or {}, create, skip_damaged)

@@ -26,7 +26,9 @@ _LONGEST_MS: Final = 2**62
 
 @read(LISTED, example="--owner User:ann")
 def list_(
-    session: Session, *, owner: Annotated[str | None, Argument("Only the tokens of this owner.", "PRINCIPAL")] = None
+    session: Session,
+    *,
+    owner: Annotated[str | None, Argument("List only the tokens of this owner.", "PRINCIPAL")] = None,
 ) -> View:
     """List the delegation tokens that you may see, ordered by expiry time. Secrets are not shown.
 
@@ -51,10 +53,10 @@ def create(
         str | None, Argument("The principal that owns the token. Default: your own principal.", "PRINCIPAL")
     ] = None,
     renewer: Annotated[
-        tuple[str, ...], Argument("Another principal that may renew and expire the token.", "PRINCIPAL")
+        tuple[str, ...], Argument("A principal besides the owner that may renew and expire the token.", "PRINCIPAL")
     ] = (),
     lifetime: Annotated[
-        str | None, Argument("Maximum lifetime of the token, including renewals: 12h, 7d.", "DURATION")
+        str | None, Argument("Maximum lifetime of the token, including renewals, such as 12h or 7d.", "DURATION")
     ] = None,
     mechanism: Annotated[
         Literal["SCRAM-SHA-256", "SCRAM-SHA-512"],

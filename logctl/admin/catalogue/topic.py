@@ -54,7 +54,7 @@ NewPartitions = Annotated[
 IfExists = Annotated[bool, Argument("Do not fail if a topic does not exist.")]
 IfNotExists = Annotated[bool, Argument("Do not fail if the topic already exists.")]
 WithOverrides = Annotated[
-    bool, Argument("Only topics that override a default setting.", option="--topics-with-overrides")
+    bool, Argument("Show only topics that override a default setting.", option="--topics-with-overrides")
 ]
 
 
@@ -132,18 +132,18 @@ def describe(
     topics: TopicPatterns = (),
     *,
     regex: TopicRegex = None,
-    topic_id: Annotated[str | None, Argument("Only the topic with this topic id.", "ID")] = None,
+    topic_id: Annotated[str | None, Argument("Show only the topic with this topic id.", "ID")] = None,
     exclude_internal: ExcludeInternal = False,
     with_overrides: WithOverrides = False,
     under_replicated_partitions: Annotated[
-        bool, Argument("Only partitions with a replica that is out of sync.")
+        bool, Argument("Show only partitions with a replica that is out of sync.")
     ] = False,
-    unavailable_partitions: Annotated[bool, Argument("Only partitions without a running leader.")] = False,
+    unavailable_partitions: Annotated[bool, Argument("Show only partitions without a running leader.")] = False,
     under_min_isr_partitions: Annotated[
-        bool, Argument("Only partitions with fewer than min.insync.replicas in sync.")
+        bool, Argument("Show only partitions with fewer in-sync replicas than min.insync.replicas.")
     ] = False,
     at_min_isr_partitions: Annotated[
-        bool, Argument("Only partitions with exactly min.insync.replicas in sync.")
+        bool, Argument("Show only partitions with exactly min.insync.replicas in-sync replicas.")
     ] = False,
     if_exists: IfExists = False,
 ) -> View:
@@ -293,7 +293,7 @@ def alter(
         return _change_replication_factor(topic, replication_factor, throttle, per_broker, allow)
     if (throttle, per_broker, allow) != (None, PER_BROKER, ()):
         raise UsageError(
-            "--throttle, --per-broker and --allow apply only to --replication-factor", "leave out these options"
+            "--throttle, --per-broker and --allow apply only with --replication-factor", "leave out these options"
         )
     return AlterTopic(topic, partitions, brokers, settings)
 
@@ -366,7 +366,7 @@ def clone(
         str | None, Argument("Read the source topic from the cluster at this address.", "HOST:PORT,...")
     ] = None,
     from_context: Annotated[
-        str | None, Argument("Read the source topic from the cluster of this context (a saved connection).", "NAME")
+        str | None, Argument("Read the source topic from the cluster of this context.", "NAME")
     ] = None,
     partitions: Annotated[int | None, Argument("Number of partitions. Default: as in the source topic.")] = None,
     replication_factor: Annotated[
@@ -397,11 +397,11 @@ def trim(
     before_offset: Annotated[int | None, Argument("Delete the records before this offset.", "OFFSET")] = None,
     before: Annotated[
         str | None,
-        Argument("Delete the records older than this time or age: 2026-01-31T12:00:00Z, @EPOCH_MS, 2h.", "TIME"),
+        Argument("Delete records older than this time or age, such as 2026-01-31T12:00:00Z, @EPOCH_MS or 2h.", "TIME"),
     ] = None,
     to_latest: Annotated[bool, Argument("Delete all records up to the latest offset.")] = False,
     offset_json_file: Annotated[
-        str | None, Argument("Read partitions and offsets from this JSON file, as kafka-delete-records does.", "FILE")
+        str | None, Argument("Delete the records before the offsets in this kafka-delete-records JSON file.", "FILE")
     ] = None,
 ) -> Unresolved:
     """Delete the oldest records of topics: before an offset, before a time, or all records.
@@ -414,7 +414,9 @@ def trim(
     from logctl.files.text import read_text, source_name
 
     if (before_offset is not None, before is not None, to_latest, offset_json_file is not None).count(True) != 1:
-        raise UsageError("select the records with one of --before-offset, --before, --to-latest, --offset-json-file")
+        raise UsageError(
+            "select the records to delete with one of --before-offset, --before, --to-latest, --offset-json-file"
+        )
     if offset_json_file is not None:
         if topics:
             raise UsageError("--offset-json-file cannot be combined with topic names")

@@ -14,5 +14,5 @@ TopicRegex = Annotated[
 ]
 ExcludeInternal = Annotated[bool, Argument("Leave out internal topics, such as __consumer_offsets.")]
 PartitionNumbers = Annotated[
-    tuple[int, ...], Argument("Only the partition with this number.", option="--partition", aliases=("-p",))
+    tuple[int, ...], Argument("Select only the partition with this number.", option="--partition", aliases=("-p",))
 ]

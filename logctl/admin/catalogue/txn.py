@@ -32,10 +32,10 @@ if TYPE_CHECKING:
     from logctl.client.positions import TopicPartition
 
 TopicOption = Annotated[
-    str | None, Argument("A topic name, as in kafka-transactions.", "TOPIC", "--topic", hidden=True)
+    str | None, Argument("Show only this topic, like kafka-transactions --topic.", "TOPIC", "--topic", hidden=True)
 ]
 Replica = Annotated[
-    int | None, Argument("Query the replicas on this broker instead of the partition leaders.", "ID", "--broker-id")
+    int | None, Argument("Read the producers from this broker's replicas, not from the leaders.", "ID", "--broker-id")
 ]
 
 
@@ -46,19 +46,21 @@ Replica = Annotated[
 def list_(
     session: Session,
     *,
-    state: Annotated[tuple[str, ...], Argument("Only transactions in this state, such as Ongoing.", "STATE")] = (),
-    producer_id: Annotated[tuple[int, ...], Argument("Only transactions of this producer id.", "ID")] = (),
+    state: Annotated[tuple[str, ...], Argument("List only transactions in this state, such as Ongoing.", "STATE")] = (),
+    producer_id: Annotated[tuple[int, ...], Argument("List only transactions of this producer id.", "ID")] = (),
     longer_than: Annotated[
         str | None,
-        Argument("Only transactions open for longer than this: 30s, 15m, 2h.", "DURATION", "--duration-longer-than"),
+        Argument(
+            "List only transactions open for longer than this, such as 15m.", "DURATION", "--duration-longer-than"
+        ),
     ] = None,
     duration_filter: Annotated[
-        int | None, Argument("Only transactions open for longer than this many ms.", "MS", hidden=True)
+        int | None, Argument("List only transactions open for longer than this many ms.", "MS", hidden=True)
     ] = None,
     pattern: Annotated[
         str | None,
         Argument(
-            "Only transactional ids that match this regular expression.",
+            "List only transactional ids that match this regular expression.",
             "REGEX",
             aliases=("--transactional-id-pattern",),
         ),
@@ -124,7 +126,7 @@ def producers(
     named: TopicOption = None,
     partitions: PartitionNumbers = (),
     broker: Replica = None,
-    only_open: Annotated[bool, Argument("Only producers with an open transaction.", option="--open")] = False,
+    only_open: Annotated[bool, Argument("List only producers with an open transaction.", option="--open")] = False,
 ) -> View:
     """List the active producers of partitions, with the start offset of each open transaction.
 
@@ -148,12 +150,16 @@ def find_hanging_(
     partitions: PartitionNumbers = (),
     broker: Replica = None,
     older_than: Annotated[
-        str, Argument("Only transactions older than this; use at least transaction.max.timeout.ms.", "DURATION")
+        str,
+        Argument(
+            "List only transactions older than this duration, which should be at least transaction.max.timeout.ms.",
+            "DURATION",
+        ),
     ] = "15m",
     max_timeout: Annotated[
         int | None,
         Argument(
-            "Only transactions older than this many minutes.", "MINUTES", "--max-transaction-timeout", hidden=True
+            "List only transactions older than this many minutes.", "MINUTES", "--max-transaction-timeout", hidden=True
         ),
     ] = None,
 ) -> View:

@@ -25,7 +25,7 @@ Password = Annotated[
         "PLACE",
     ),
 ]
-_MECHANISMS = "SCRAM-SHA-256 or SCRAM-SHA-512"
+_MECHANISM_HELP = "Set the password for this SASL mechanism: SCRAM-SHA-256 or SCRAM-SHA-512."
 Iterations = Annotated[int | None, Argument("SCRAM iteration count, from 4096 to 16384. Default: 8192.", "N")]
 
 
@@ -70,7 +70,7 @@ def create(
     password: Password = "prompt:",
     mechanism: Annotated[
         str | None,
-        Argument(f"{_MECHANISMS}. Default: each mechanism enabled in the cluster, or else SCRAM-SHA-256.", "NAME"),
+        Argument(f"{_MECHANISM_HELP} Default: each mechanism enabled in the cluster, or else SCRAM-SHA-256.", "NAME"),
     ] = None,
     iterations: Iterations = None,
 ) -> Unresolved:
@@ -91,7 +91,7 @@ def alter(
     *,
     password: Password = "prompt:",
     mechanism: Annotated[
-        str | None, Argument(f"{_MECHANISMS}. Default: each mechanism that the user has a password for.", "NAME")
+        str | None, Argument(f"{_MECHANISM_HELP} Default: each mechanism that the user has a password for.", "NAME")
     ] = None,
     iterations: Iterations = None,
 ) -> Unresolved:

@@ -58,10 +58,10 @@ def _by_bytes(view: ClusterView) -> Iterator[Cause]:
         "uneven-brokers",
         "info",
         "cluster",
-        "Brokers hold uneven bytes",
-        f"broker {most} holds {size_text(loads[most])}, broker {least} {size_text(loads[least])}",
+        "Data is spread unevenly over brokers",
+        f"broker {most} holds {size_text(loads[most])}, broker {least} only {size_text(loads[least])}",
         hint="move replicas to the emptier brokers",
-        remedies=[change_remedy("balance the brokers by bytes", "reassign execute", balance="bytes")],
+        remedies=[change_remedy("even out the brokers' data", "reassign execute", balance="bytes")],
         variant="bytes",
     )
 
@@ -86,7 +86,7 @@ def _by_leaders(view: ClusterView, unexplained: Unexplained) -> Iterator[Cause]:
         "uneven-brokers",
         "info",
         "cluster",
-        "Brokers lead unevenly",
+        "Partition leaders are spread unevenly",
         f"broker {most} leads {counted(loads[most], 'partition')}, broker {least} leads {loads[least]:,}",
         hint="leaders serve all producers and most consumers, so spread the leaders over the brokers",
         effects=effects_of(displaced),

@@ -147,9 +147,9 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
         return evidence.faults[node_id].hint
     if node is not None:
         action = f"process {node.pid} runs, but has not joined the cluster" if node.is_running else "start the node"
-        return f"{action}; the node's log is {node.diary}" if node.diary else action
+        return f"{action}; the node's log file is {node.diary}" if node.diary else action
     if node_id in evidence.machines:
-        return f"read the node's log with `logctl node logs {node_id}`, then start its service on its machine"
+        return f"read the node's log with `logctl node logs {node_id}`, then start the node's service on its machine"
     if node_id in evidence.view.brokers:
         return f"check that the broker runs, and that {evidence.view.brokers[node_id].address} is reachable"
     return f"start the node on its machine, or remove it permanently with `logctl node decommission {node_id} --drain`"
@@ -197,7 +197,8 @@ def quorum_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Caus
         return
     late_ids = [voters[finding.subject] for finding in late]
     if leaderless:
-        title, detail = "No active controller", "no elections or metadata changes until a majority of voters runs"
+        title = "No active controller"
+        detail = "no leader elections or metadata changes until a majority of the quorum's voters runs"
     elif late:
         title = f"Quorum at risk: {'voter' if len(late) == 1 else 'voters'} {listed(late_ids)} behind"
         detail = f"metadata changes need {len(voters) // 2 + 1} of {len(voters)} voters to be in sync"

@@ -40,7 +40,8 @@ def disk_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
     show = read_remedy("show the log directories", ["logdir", "list"])
     local = evidence.retention.get(volume.topic or "", RetentionRules()).local
     if local is not None and not local.frees_space:
-        resume = [] if local.uploads else [change_remedy("resume the uploads", "tier enable", topics=[volume.topic])]
+        label = "resume uploads to remote storage"
+        resume = [] if local.uploads else [change_remedy(label, "tier enable", topics=[volume.topic])]
         return [*resume, status_remedy(volume.topic), *quota, *moves, show]
     limit = _retention_remedy(evidence, volume)
     if limit is None:
@@ -166,7 +167,7 @@ def _local_age_limit(topic: str, local: LocalRetention, idle_ms: int) -> _Limit 
 
 
 def _local_limit(topic: str, limit: str, settings: dict[str, str]) -> _Limit:
-    label = f"keep {limit} of {topic} on disk (loses nothing: the rest is in remote storage)"
+    label = f"keep {limit} of {topic} on disk (loses nothing: older records are in remote storage)"
     return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), 0)
 
 

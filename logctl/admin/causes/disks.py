@@ -27,10 +27,10 @@ def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexpl
     found = unexplained.take(
         lambda finding: (finding.subject, finding.sentence.rpartition(" is ")[0]) in paths and finding.obstacle is None
     )
-    late = "; retention would free space too late" if is_retention_late(evidence, volume) else ""
+    late = "; the disk would fill before retention frees space" if is_retention_late(evidence, volume) else ""
     retention = evidence.retention.get(volume.topic or "")
     if retention is not None and retention.local is not None and not retention.local.frees_space:
-        late = f"; its uploads {'fail or are stalled' if retention.local.uploads else 'are stopped'}"
+        late = f"; its uploads to remote storage {'fail or are stalled' if retention.local.uploads else 'are stopped'}"
     return cause(
         "disk-filling",
         "critical" if volume.left_s is not None and volume.left_s <= _IMMINENT_S else severity_of(found, "warning"),
@@ -103,8 +103,8 @@ def _tiered_hint(topic: str, local: LocalRetention, *, is_late: bool) -> str:
     if not local.frees_space:
         action = "repair" if local.uploads else "resume"
         return (
-            f"only uploaded segments leave the disk: {action} the uploads of {topic}, or enlarge the volume; a shorter "
-            "total retention would delete all remote records before it frees space"
+            f"a segment stays on disk until it is in remote storage: {action} the uploads of topic {topic}, or enlarge "
+            "the volume; a shorter total retention would delete all remote records before freeing any disk space"
         )
     first = "first slow down or stop the producers, then " if is_late else ""
     return f"{topic} is tiered: {first}lower its local retention, which loses no records"

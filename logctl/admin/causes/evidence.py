@@ -149,7 +149,7 @@ def effects_of(findings: Sequence[HealthFinding]) -> list[str]:
             effects += [finding_text(finding) for finding in found[:3]]
             effects += [f"{counted(len(found) - 3, 'more finding')} of {check}"] if len(found) > 3 else []
     skipped = dict.fromkeys(finding.check for finding in findings if finding.obstacle is not None)
-    return effects + ([f"could not be checked: {', '.join(skipped)}"] if skipped else [])
+    return effects + ([f"health checks that could not run: {', '.join(skipped)}"] if skipped else [])
 
 
 def partitions_text(findings: Sequence[HealthFinding]) -> str:

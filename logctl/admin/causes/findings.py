@@ -27,7 +27,7 @@ from logctl.admin.wording import listed
 _TITLES: Final = {
     "differing-settings": "Brokers have different settings",
     "group-coordinators": "Groups have no coordinator",
-    "lagging-quorum": "Metadata observers lag",
+    "lagging-quorum": "Observers lag behind the quorum",
     "offline-log-dirs": "A log directory is offline",
     "rack-spread": "Partitions are in too few racks",
     "stuck-moves": "A reassignment is stuck",
@@ -48,7 +48,7 @@ def throttle_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
             severity_of(found),
             "cluster",
             "A replication throttle is left over",
-            f"{rate} on {where}, and no reassignment is running",
+            f"a throttle ({rate}) is set on {where}, but no reassignment is running",
             hint="remove the throttle: it slows later reassignments and the recovery of lagging brokers",
             effects=effects_of(found),
             remedies=[change_remedy("remove the throttles", "reassign throttle clear", everything=True)],
@@ -104,9 +104,10 @@ def permission_causes(unexplained: Unexplained) -> Iterator[Cause]:
             "not-permitted",
             "info",
             "cluster",
-            f"{counted(len(checks), 'check')} not permitted",
-            f"missing: {', '.join(sorted({finding.missing_right for finding in found}))}",
-            hint="ask an administrator for the missing ACLs (`logctl acl grant`); until then the checks are skipped",
+            f"{counted(len(checks), 'health check')} not permitted",
+            f"missing permissions: {', '.join(sorted({finding.missing_right for finding in found}))}",
+            hint="ask an administrator for the missing ACLs (`logctl acl grant`); "
+            "until then the health checks that need them are skipped",
             effects=[f"{check} needs {denied[0].missing_right}" for check, denied in checks.items()],
         )
 
@@ -125,7 +126,7 @@ def other_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Cause
     for found in by_check(unexplained.take(lambda finding: finding.serious)).values():
         yield _of_check(evidence, found)
     if skipped:
-        title = f"{counted(len(by_check(skipped)), 'check')} could not run"
+        title = f"{counted(len(by_check(skipped)), 'health check')} could not run"
         detail = skipped[0].obstacle.message if skipped[0].obstacle else ""
         hint, effects = skipped[0].hint, effects_of(skipped)
         yield cause("other", "warning", "cluster", title, detail, hint=hint, effects=effects, variant="skipped")
@@ -149,11 +150,12 @@ def _blocking_move(view: ClusterView, found: Sequence[HealthFinding], blocked: l
         "other",
         severity_of(found),
         "cluster",
-        f"A move blocks writes to {counted(len(blocked), 'partition')}",
-        f"acks=all fails until the new replicas are in sync: {topics_text(found)}",
-        hint="a reassignment's new replicas count towards min.insync.replicas before they are in sync; let it finish",
+        f"Reassignment blocks {counted(len(blocked), 'partition')}",
+        f"writes with acks=all fail until the new replicas are in sync: {topics_text(found)}",
+        hint="a reassignment's new replicas count towards min.insync.replicas before they are in sync; "
+        "let the reassignment finish",
         effects=effects_of(found),
-        remedies=[*faster, change_remedy("cancel these moves", "reassign cancel", partitions=blocked)],
+        remedies=[*faster, change_remedy("cancel the reassignment", "reassign cancel", partitions=blocked)],
         variant="blocking move",
     )
 
@@ -189,7 +191,7 @@ def _of_check(evidence: Evidence, found: Sequence[HealthFinding], effects: Seque
         "other",
         severity_of([*found, *effects]),
         first.subject if len(found) == 1 else "cluster",
-        partitions_text(found) if is_per_topic else _TITLES.get(first.check, f"Check {first.check} failed"),
+        partitions_text(found) if is_per_topic else _TITLES.get(first.check, f"Health check {first.check} failed"),
         topics_text(found) if is_per_topic else finding_text(first),
         hint=first.hint,
         effects=effects_of([*found[1:], *effects]) if not is_per_topic else (),
@@ -207,7 +209,7 @@ def _remedies(view: ClusterView, finding: HealthFinding) -> list[Remedy]:
         return [change_remedy("spread the replicas over the racks", "reassign execute", repair_racks=True)]
     if finding.check == "differing-settings":
         first, second, *_ = (str(brokers[0]) for brokers in view.differing_settings[0].brokers.values())
-        return [read_remedy("compare the brokers", ["config", "diff", "--broker", first, "--broker", second])]
+        return [read_remedy("compare the brokers' settings", ["config", "diff", "--broker", first, "--broker", second])]
     if finding.check == "internal-topics":
         topic = finding.subject.removeprefix("topic ")
         factor = {topic: str(min(view.factors[topic], len(view.brokers.keys() | view.fenced)))}

@@ -52,7 +52,7 @@ def _for_query(found: Cause, group: str) -> Cause:
     if (query_id := query_of_group(group)) is None:
         return found
     kept = [remedy for remedy in found["remedies"] if remedy["change"] != "group reset"]
-    found["hint"] = f"the group holds the positions of continuous query {query_id}, which fails if they are changed"
+    found["hint"] = f"the group holds the offsets of continuous query {query_id}; changing them makes the query fail"
     found["remedies"] = [read_remedy("describe the query", ["query", "describe", query_id]), *kept]
     return found
 
@@ -158,9 +158,9 @@ def _unread_text(evidence: Evidence, stuck: Sequence[Judged]) -> str:
     unread, growth = sum(entry.lag or 0 for entry, _ in stuck), _growth(stuck)
     oldest_ms = _oldest(stuck)[0].oldest_ms
     if growth:
-        return f"{unread:,} unread (+{rate_count_text(growth)})"
+        return f"{counted(unread, 'record')} unread (+{rate_count_text(growth)})"
     age = "" if oldest_ms is None else f", the oldest {duration_text(max(0, evidence.now_ms - oldest_ms))} old"
-    return f"{unread:,} unread{age}"
+    return f"{counted(unread, 'record')} unread{age}"
 
 
 def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
@@ -170,18 +170,18 @@ def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
 
 def _partition_text(entry: PartitionLag) -> str:
     if _lost_records(entry):
-        return f"{counted(_lost_records(entry), 'record')} deleted unread"
-    return f"{entry.lag:,} unread from offset {entry.committed:,}"
+        return f"{counted(_lost_records(entry), 'record')} deleted before being read"
+    return f"{counted(entry.lag or 0, 'record')} unread from offset {entry.committed:,}"
 
 
 def _record_remedies(backlog: Backlog, entry: PartitionLag) -> list[Remedy]:
     topic, number, offset = entry.topic, entry.partition, _next_offset(entry)
     words = ["record", "consume", "--partition", str(number), "--from", str(offset), "-n", "1"]
     words = [*words, "--", topic] if topic.startswith("-") else [*words[:2], topic, *words[2:]]
-    show = read_remedy("show that record", words, {"topic": topic, "partition": number, "offset": offset})
+    show = read_remedy("show the next record", words, {"topic": topic, "partition": number, "offset": offset})
     if entry.oldest_offset is None:
         return [show]
-    return [show, _reset("skip that record", backlog, [f"{topic}:{number}"], to_offset=offset + 1)]
+    return [show, _reset("skip the next record", backlog, [f"{topic}:{number}"], to_offset=offset + 1)]
 
 
 def _reset(label: str, backlog: Backlog, topics: list[str], **target: object) -> Remedy:
@@ -215,10 +215,10 @@ def _lost(backlog: Backlog) -> Cause | None:
         "critical" if backlog.members else "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} has lost records",
-        f"{counted(lost, 'record')} of {listed(numbers)} deleted unread",
+        f"{counted(lost, 'record')} of {listed(numbers)} deleted before being read",
         hint="auto.offset.reset decides where the consumers resume; 'latest' also skips the remaining records",
         effects=_partition_effects(behind),
-        remedies=[_reset("continue at the oldest record", backlog, topics, to_earliest=True)],
+        remedies=[_reset("reset to the earliest offset", backlog, topics, to_earliest=True)],
     )
 
 

@@ -43,7 +43,9 @@ class Health(TypedDict):
     findings: Annotated[
         list[FoundFault], "the problems found, most severe first; those of severity 'info' leave the cluster healthy"
     ]
-    causes: Annotated[list[Cause], "root causes of cluster and group problems; not counted in the health verdict"]
+    causes: Annotated[
+        list[Cause], "root causes of cluster and consumer group problems; they do not affect the health verdict"
+    ]
 
 
 HEALTH = Listing(

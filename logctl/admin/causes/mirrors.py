@@ -34,8 +34,8 @@ _NEAR_RETENTION_SHARE: Final = 0.75
 _RESUME: Final = "mirror resume"
 
 _STOPPED: Final = "copying has stopped in topic "
-_NOT_RUNNING: Final = "no instance is running"
-_AWAY: Final = "an instance cannot reach the "
+_NOT_RUNNING: Final = "no instance of the mirror is running"
+_AWAY: Final = "an instance of the mirror cannot reach the "
 _NEAR_RETENTION: Final = "retention may soon delete uncopied records of topic "
 _BEHIND: Final = "the oldest uncopied record is "
 _EVENTS: Final[Mapping[str, tuple[Kind, str]]] = {
@@ -58,13 +58,14 @@ def mirror_findings(
         try:
             findings += _read_findings(cluster, name, deadline)
         except AccessDenied as error:
-            sentence, right = f"the check is not permitted: {error.message}", f"Read on topic {control_topic(name)}"
+            sentence = f"the health check is not permitted: {error.message}"
+            right = f"Read on topic {control_topic(name)}"
             denied = _finding(name, sentence, NEEDS_RIGHT + right, Severity.INFO)
             findings += [denied._replace(obstacle=error, missing_right=right)] if is_named else []
         except Cancelled:
             raise
         except LogctlError as error:
-            findings.append(_finding(name, f"the check could not run: {error.message}", error.hint))
+            findings.append(_finding(name, f"the health check could not run: {error.message}", error.hint))
     return findings
 
 
@@ -97,9 +98,9 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
     running = [status for status in control.instances.values() if status.is_running(time_ms)]
     findings = [] if running else [_not_running(name, control.instances.values(), time_ms)]
     for side in sorted({status.away for status in running if status.away}):
-        hint = f"the mirror continues by itself when the {side} answers"
+        hint = f"the mirror continues by itself when the {side} cluster answers"
         if side == "source":
-            hint += "; if the source is lost, run `logctl mirror failover --source-lost`"
+            hint += "; if the source cluster is lost for good, run `logctl mirror failover --source-lost`"
         findings.append(_finding(name, f"{_AWAY}{side} cluster", hint))
     findings += _stop_findings(control)
     findings += _delay_findings(name, _delays_ms(control, time_ms), retention_ms)
@@ -109,7 +110,7 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
 
 def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -> HealthFinding:
     reported_ms = max((status.updated_ms for status in instances), default=None)
-    since = "" if reported_ms is None else f"; the last report is {duration_text(max(0, time_ms - reported_ms))} old"
+    since = "" if reported_ms is None else f"; it last reported {duration_text(max(0, time_ms - reported_ms))} ago"
     hint = f"start the mirror with `logctl mirror run`, or remove its state with `logctl mirror delete {name}`"
     return _finding(name, _NOT_RUNNING + since, hint)
 
@@ -129,7 +130,7 @@ def _stop_findings(control: MirrorControl) -> Iterator[HealthFinding]:
         if all(is_accepted(control, (topic, number), stop) for number, stop in by_number.items()):
             hint = ACCEPTED_ADVICE
         elif first.resumed is not None and _RESUME not in hint:
-            hint += f"; or accept the loss with `logctl {_RESUME} {topic}`"
+            hint += f"; or accept the loss of records with `logctl {_RESUME} {topic}`"
         yield _finding(control.name, f"{_STOPPED}{where}: {first.problem}", hint)._replace(partitions=len(by_number))
 
 
@@ -151,7 +152,7 @@ def _delay_findings(name: str, delays_ms: Mapping[str, int], retention_ms: Mappi
             findings.append(_finding(name, f"{_NEAR_RETENTION}{topic}: {figures}", hint))
     if late := sorted((topic for topic in delays_ms if delays_ms[topic] >= _BEHIND_MS), key=lambda t: -delays_ms[t]):
         sentence = f"{_BEHIND}{duration_text(delays_ms[late[0]])} old; {counted(len(late), 'topic')} behind: "
-        hint = "if the delay grows, raise --rate or start another instance of `logctl mirror run`"
+        hint = "if the delay grows, raise --rate of `logctl mirror run`, or start another instance of the mirror"
         findings.append(_finding(name, sentence + listed(late), hint, Severity.INFO))
     return findings
 
@@ -211,5 +212,5 @@ def _remedies(name: str, start: str, found: Sequence[HealthFinding]) -> list[Rem
     if start == _STOPPED:
         resumable = (finding.sentence for finding in found if _RESUME in finding.hint)
         if topics := list(dict.fromkeys(sentence.removeprefix(_STOPPED).split()[0] for sentence in resumable)):
-            remedies.append(change_remedy("accept the loss and continue", _RESUME, topics=topics, mirror=name))
+            remedies.append(change_remedy("accept the record loss and resume", _RESUME, topics=topics, mirror=name))
     return remedies

@@ -55,23 +55,25 @@ class RecordPosition(TypedDict):
 
 class Remedy(TypedDict):
     label: str
-    command: Annotated[str, "the shell command, without the options that select the cluster"]
-    change: Annotated[str | None, "the change that the command makes, such as 'node start'; null: it changes nothing"]
-    arguments: Annotated[dict[str, Any], "the arguments of the change by name; a null value must be filled in"]
-    record: Annotated[RecordPosition | None, "topic, partition and offset of the record that the command prints"]
+    command: Annotated[str, "the suggested command line, without the options that select the cluster"]
+    change: Annotated[str | None, "name of the suggested command, such as 'node start'; null if the command only reads"]
+    arguments: Annotated[
+        dict[str, Any], "arguments of the suggested command, by name; the user must supply each null argument"
+    ]
+    record: Annotated[RecordPosition | None, "position of the record that the suggested command prints"]
 
 
 class Cause(TypedDict):
-    name: Annotated[str, "identifies the cause, also across runs"]
+    name: Annotated[str, "identifier of the problem's root cause; the same in every health report"]
     kind: Kind
     severity: Level
-    subject: Annotated[str, "the resource that the cause is about: 'broker 2', 'group fraud', 'cluster'"]
+    subject: Annotated[str, "the resource that has the problem, such as 'broker 2', 'group fraud' or 'cluster'"]
     title: str
     detail: str
     since_ms: Annotated[int | None, "when the fault began, in ms since 1970; null: unknown"]
-    effects: Annotated[list[str], "the findings that the cause explains, merged by health check"]
-    hint: Annotated[str, "advice on fixing the cause by hand"]
-    remedies: Annotated[list[Remedy], "commands that help to fix the cause, the best first"]
+    effects: Annotated[list[str], "symptoms of the problem: the health findings that result from it"]
+    hint: Annotated[str, "advice on fixing the problem by hand"]
+    remedies: Annotated[list[Remedy], "commands that help to fix the problem, the best first"]
 
 
 def cause(

@@ -38,17 +38,21 @@ def query_findings(cluster: Cluster, deadline: Deadline, *, is_named: bool) -> l
         queries = sorted(definitions.queries.values(), key=lambda query: query.id)
         conditions = query_conditions(cluster, queries, deadline)
     except AccessDenied as error:
-        sentence, right = f"the check is not permitted: {error.message}", f"Read on topic {DEFINITIONS_TOPIC}"
+        sentence, right = f"the health check is not permitted: {error.message}", f"Read on topic {DEFINITIONS_TOPIC}"
         finding = HealthFinding(SQL_CHECK, Severity.INFO, _DEFINITIONS, sentence, NEEDS_RIGHT + right, 0, error, right)
         return [finding] if is_named else None
     except Cancelled:
         raise
     except LogctlError as error:
-        return [_warning(_DEFINITIONS, f"the check could not run: {error.message}", error.hint)]
+        return [_warning(_DEFINITIONS, f"the health check could not run: {error.message}", error.hint)]
     now_ms = int(time.time() * 1000)
     return [
         *(
-            _warning(_DEFINITIONS, f"the record {key} cannot be read: {reason}", unreadable_hint(key))
+            _warning(
+                _DEFINITIONS,
+                f"the record with key {key} in topic {DEFINITIONS_TOPIC} cannot be read: {reason}",
+                unreadable_hint(key),
+            )
             for key, reason in definitions.unreadable.items()
         ),
         *findings_of_queries([(query, conditions[query.id]) for query in queries], now_ms),
@@ -76,7 +80,7 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
         if status := condition.status:
             counts = {"late record": status.late, "unreadable record": status.unreadable}
             left_out = [counted(number, noun) for noun, number in counts.items() if number]
-            facts = [f"has left out {', '.join(left_out)}"] if left_out else []
+            facts = [f"has skipped {', '.join(left_out)}"] if left_out else []
             facts += [f"has counted {counted(status.failed_rows, 'failed row')}"] if status.failed_rows else []
             if facts:
                 sentence, hint = f"the query {' and '.join(facts)}", f"`logctl query describe {query.id}`"
@@ -103,7 +107,7 @@ def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
     for finding in stopped:
         query_id = finding.subject.removeprefix(_QUERY)
         remedies = [read_remedy("describe the query", ["query", "describe", query_id])]
-        event = "drops current records" if finding.sentence.startswith(WATERMARK_AHEAD) else "has stopped"
+        event = "drops new records as late" if finding.sentence.startswith(WATERMARK_AHEAD) else "has stopped"
         title, detail = f"Query {query_id} {event}", finding.sentence
         yield cause("query-stopped", "warning", finding.subject, title, detail, hint=finding.hint, remedies=remedies)
     for subject, title in ((_SERVICE, "No SQL service runs"), (_DEFINITIONS, "SQL definitions cannot be read")):

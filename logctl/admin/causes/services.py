@@ -149,11 +149,11 @@ def _check(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> list[Heal
     except (Cancelled, LocalServiceDown):
         raise
     except AccessDenied as error:
-        sentence, right = f"the check is not permitted: {error.message}", f"a login for the {kind.title}"
+        sentence, right = f"the health check is not permitted: {error.message}", f"a login for the {kind.title}"
         return [HealthFinding(kind.name, Severity.INFO, kind.title, sentence, NEEDS_RIGHT + right, 0, error, right)]
     except LogctlError as error:
         obstacle = error if isinstance(error, UsageError) else None
-        sentence = f"the check could not run: {error.message}" if obstacle else error.message
+        sentence = f"the health check could not run: {error.message}" if obstacle else error.message
         return [HealthFinding(kind.name, Severity.WARNING, kind.title, sentence, error.hint, obstacle=obstacle)]
 
 
@@ -174,7 +174,8 @@ def _local_fault(service: LocalService) -> tuple[str, str]:
     """The message and the hint."""
     from logctl.admin.contexts.local_services import restart_hint
 
-    subject, forget = f"the local service {service.name}", f"forget it with `logctl service stop {service.name}`"
+    subject = f"the local service {service.name}"
+    forget = f"remove the service from this machine's service list with `logctl service stop {service.name}`"
     if service.state == "died":
         return f"{subject} has died", restart_hint(service)
     if service.state == "failed":
@@ -202,7 +203,7 @@ def _has_failed(entry: Any) -> bool:
 
 
 def _failure(connector: Connector) -> HealthFinding:
-    hint = "Connect restarts no failed connector or task by itself: remove the cause, then restart it"
+    hint = "Connect does not restart failed connectors or tasks: fix the cause, then restart the connector"
     return HealthFinding(CONNECT.name, Severity.WARNING, _CONNECTOR + connector.name, connector.cause, hint)
 
 
@@ -225,7 +226,7 @@ def _is_of_service(finding: HealthFinding) -> bool:
 def _connector_cause(finding: HealthFinding) -> Cause:
     name = finding.subject.removeprefix(_CONNECTOR)
     remedies = [
-        change_remedy("restart what has failed", "connector restart", connectors=[name], failed=True),
+        change_remedy("restart failed connectors and tasks", "connector restart", connectors=[name], failed=True),
         read_remedy("describe the connector", ["connector", "describe", *(["--"] if name[0] == "-" else []), name]),
     ]
     title = f"Connector {name} has failed"
@@ -245,7 +246,7 @@ def _many_connectors(failed: Sequence[HealthFinding]) -> Cause:
         hint=failed[0].hint,
         effects=effects[1:],
         remedies=[
-            change_remedy("restart what has failed", "connector restart", failed=True),
+            change_remedy("restart failed connectors and tasks", "connector restart", failed=True),
             read_remedy("list the connectors", ["connector", "list"]),
         ],
     )

@@ -42,16 +42,18 @@ class _TierEvent(NamedTuple):
     hint: str
 
 
-_CHECK_STORE: Final = "check that the broker reaches the store, and the broker's credentials"
+_CHECK_STORE: Final = "check that the broker can reach the remote storage, and that its credentials are valid"
 _FASTER: Final = (
-    "check the store's speed, and raise remote.log.manager.copy.max.bytes.per.second or "
+    "check the speed of the remote storage, and raise remote.log.manager.copy.max.bytes.per.second or "
     "remote.log.manager.copier.thread.pool.size; segments stay on disk until they are uploaded"
 )
 _TASKS: Final = {
     "upload": _TierEvent("uploads fail", "tier-failing", "Uploads to remote storage fail", _CHECK_STORE),
     "read": _TierEvent("remote reads fail", "tier-failing", "Reads from remote storage fail", _CHECK_STORE),
     "local retention": _TierEvent("local retention fails", "tier-failing", "Local retention fails", _CHECK_STORE),
-    "follower": _TierEvent("new replicas cannot start", "tier-failing", "New tiered replicas fail", _CHECK_STORE),
+    "follower": _TierEvent(
+        "new replicas cannot start", "tier-failing", "New replicas of tiered topics fail", _CHECK_STORE
+    ),
     "deletion": _TierEvent("deletions fail", "tier-failing", "Deletions in remote storage fail", _CHECK_STORE),
     "metadata": _TierEvent(
         "the metadata of remote segments fails", "tier-failing", "Remote segment metadata fails",
@@ -59,15 +61,15 @@ _TASKS: Final = {
     ),
     "other": _TierEvent("a task of tiered storage fails", "tier-failing", "Tiered storage fails", _CHECK_STORE),
 }  # fmt: skip
-_STALLED: Final = _TierEvent("uploads are stalled", "tier-behind", "Uploads are stalled", _FASTER)
-_BEHIND: Final = _TierEvent("uploads are behind", "tier-behind", "Uploads are far behind", _FASTER)
+_STALLED: Final = _TierEvent("uploads are stalled", "tier-behind", "Remote storage uploads are stalled", _FASTER)
+_BEHIND: Final = _TierEvent("uploads are behind", "tier-behind", "Remote storage uploads lag", _FASTER)
 _NO_STORE: Final = _TierEvent(
     "the broker has no remote storage", "tier-misconfigured", "A broker has no remote storage",
     f"restart the broker with `logctl up --tier URL`, or with {URL_SETTING}; until then it cannot serve remote records",
 )  # fmt: skip
 _OTHER_URL: Final = _TierEvent(
     f"{URL_SETTING} differs", "tier-misconfigured", "Brokers use different remote storage",
-    "restart the brokers with one URL: a broker cannot read the segments in another broker's store",
+    "restart the brokers with the same remote storage URL: a broker cannot read segments stored at another URL",
 )  # fmt: skip
 _FEW_REPLICAS: Final = _TierEvent(
     "too few replicas", "tier-misconfigured", "Tier metadata has too few replicas",
@@ -95,10 +97,10 @@ def tier_findings(
     findings = findings_of_tier(status, topics, now_ms())
     for error in status.failures.values():
         if is_named and isinstance(error, AccessDenied):
-            sentence, hint = f"the check is not permitted: {error.message}", NEEDS_RIGHT + _RIGHT
+            sentence, hint = f"the health check is not permitted: {error.message}", NEEDS_RIGHT + _RIGHT
             return [*findings, HealthFinding(TIER_CHECK, Severity.INFO, "cluster", sentence, hint, 0, error, _RIGHT)]
         if (is_named and unanswered(error)) or "cluster" in status.failures:
-            sentence = f"the check could not run: {error.message}"
+            sentence = f"the health check could not run: {error.message}"
             return [*findings, HealthFinding(TIER_CHECK, Severity.WARNING, "cluster", sentence, error.hint, 0, error)]
     return findings
 
@@ -174,7 +176,7 @@ def _is_far_behind(partition: PartitionTier) -> bool:
 
 
 def _backlog(partitions: Sequence[PartitionTier]) -> str:
-    return f"the backlog is {size_text(sum(one.backlog_bytes or 0 for one in partitions))}"
+    return f"the upload backlog is {size_text(sum(one.backlog_bytes or 0 for one in partitions))}"
 
 
 def _store_findings(status: TierStatus) -> Iterator[HealthFinding]:
@@ -203,7 +205,8 @@ def _replica_findings(status: TierStatus, topics: Mapping[str, Topic]) -> Iterat
         least = _least_replicas(topics[METADATA_TOPIC])
         factors = {name: _least_replicas(topics[name]) for name in status.topics if name in topics}
         if (wanted := max(factors.values(), default=0)) > least:
-            rest = f": {least}, while the tiered topic {max(factors, key=factors.__getitem__)} has {wanted}"
+            safest = max(factors, key=factors.__getitem__)
+            rest = f": {least} per partition, while the tiered topic {safest} has {wanted}"
             found = _finding(_FEW_REPLICAS, f"topic {METADATA_TOPIC}", rest)
             command = f"logctl topic alter {METADATA_TOPIC} --replication-factor {wanted}"
             yield found._replace(hint=f"run `{command}` to {found.hint}")
@@ -240,7 +243,7 @@ def _remedies(event: _TierEvent, found: Sequence[HealthFinding]) -> list[Remedy]
     topics = [finding.subject.removeprefix("topic ") for finding in found if finding.subject.startswith("topic ")]
     remedies = [status_remedy(topics[0] if len(topics) == 1 else None)]
     if damaged := [one.subject.removeprefix("topic ") for one in found if VERIFY_COMMAND in one.hint]:
-        remedies.append(read_remedy("find missing and damaged objects", ["tier", "verify", *_named(damaged[0])]))
+        remedies.append(read_remedy("verify the remote segments", ["tier", "verify", *_named(damaged[0])]))
     return remedies
 
 

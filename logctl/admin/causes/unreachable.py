@@ -31,7 +31,7 @@ def unreachable_cause(
     label = f"{'start' if down else 'resume'} node{'s' if len(ids) > 1 else ''} {listed(ids, 5)}"
     hint = error.hint or f"check that the brokers run, and that {listed(addresses)} can be reached from this machine"
     if ids:
-        hint = f"the nodes are on this machine, in {_folder(nodes)}"
+        hint = f"the cluster's nodes are on this machine, in the folder {_folder(nodes)}"
     if faults := sorted(faults_of(down).values(), key=lambda fault: not fault.full_volume):
         hint = faults[0].hint
         states = [faults[0].full_volume, *states] if faults[0].full_volume else states

@@ -222,8 +222,8 @@ VALUE_TYPES: Final[Mapping[type, ValueType]] = {
     bool: ValueType(_boolean, "true or false"),
     int: ValueType(_whole, "a whole number"),
     float: ValueType(_number, "a number"),
-    str: ValueType(_text, "a text"),
+    str: ValueType(_text, "a string"),
     tuple: ValueType(_texts, "a list of strings"),
     dict: ValueType(_table, "a mapping of names to values"),
-    Secret: ValueType(_secret, "a text", hidden=True),
+    Secret: ValueType(_secret, "a string", hidden=True),
 }

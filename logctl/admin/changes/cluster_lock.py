@@ -19,7 +19,7 @@ from logctl.errors import Declined
 
 def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> AbstractContextManager[None]:
     """Hold the cluster. `folder`: of the journal. Raises Declined, naming the owner, while another run has it."""
-    hint = "wait for that run to finish; see `logctl playbook history`"
+    hint = "wait for the running playbook to finish; see `logctl playbook history`"
     return _locked("cluster", cluster_id, folder, owner, "a playbook is running on this cluster already", hint)
 
 
@@ -28,7 +28,7 @@ def only_restart_on(cluster_id: str | None, folder: Path, node_id: int) -> Itera
     """Raises Declined while another node is restarted: both checks before the stop could pass at the same time. An
     unwritable folder, as with LOGCTL_JOURNAL=off, excludes nothing."""
     owner = f"node {node_id}, by process {os.getpid()}"
-    hint = "wait for that restart to finish, then repeat the command"
+    hint = "wait for the other node's restart to finish, then repeat the command"
     with ExitStack() as stack:
         with suppress(OSError):
             stack.enter_context(_locked("restart", cluster_id, folder, owner, "another node is being restarted", hint))

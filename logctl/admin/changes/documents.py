@@ -93,7 +93,9 @@ class Value:
             return str(self._node.value)
         if self.is_null:
             raise self.wrong("a value is missing", "remove the setting, or write '' for an empty value")
-        raise self.wrong("a setting must be a scalar", "write a list as one comma-separated string: 'compact,delete'")
+        raise self.wrong(
+            "a setting must have a single value", "write a list as one comma-separated string: 'compact,delete'"
+        )
 
     def texts(self) -> list[str]:
         """A list of texts; a single one may stand for a list of one."""

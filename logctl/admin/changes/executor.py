@@ -443,10 +443,10 @@ class _Run:
             return self._halt
         before = self._doubtful.union(self._failed)
         if before.intersection(about(self._plan, step)):
-            return OperationFailed("this step was skipped: an earlier step for the same resource was not completed")
+            return OperationFailed("an earlier step of the plan for the same resource was not completed")
         if before and step.risk is Risk.DISRUPTIVE:
             cause = "failed" if self._failed else f"has an unknown outcome ({self._doubt})"
-            return OperationFailed(f"this disruptive step was skipped because an earlier step {cause}")
+            return OperationFailed(f"the step is disruptive, and an earlier step of the plan {cause}")
         return None
 
     def _write_down_the_beginning(self, number: int) -> LogctlError | None:
@@ -544,8 +544,8 @@ class _Run:
             raise errors[0]
         sentences = [_with_name(resource, error) for resource, error in failed.items()]
         if isinstance(self._halt, DeadlineExceeded):
-            told = f"{self._halt.message}: {len(failed)} of {changes} were not done"
-            raise DeadlineExceeded(told, "raise --timeout to allow more time")
+            message = f"{self._halt.message}: {len(failed)} of {changes} changes were not made"
+            raise DeadlineExceeded(message, "raise --timeout to allow more time")
         by_step = [BY_STEP in (change.after or {}) for change in self._plan.changes]
         if by_step and all(by_step) and not self._plan.services:
             # A rolling operation ends at its first failure; the other nodes were not touched.
@@ -586,6 +586,6 @@ def _not_seen(changes: Sequence[Change], deadline: Deadline) -> DeadlineExceeded
     names = ", ".join(str(change.resource) for change in changes[:5])
     look = SHOWN_BY.get(changes[0].resource.kind, "config list")
     return DeadlineExceeded(
-        f"the change was accepted, but not verified after {deadline.timeout_s:g} s: {names}",
+        f"the change was accepted, but its result is not visible after {deadline.timeout_s:g} s: {names}",
         f"the change may still be in progress: check with `logctl {look}`, or raise --timeout",
     )

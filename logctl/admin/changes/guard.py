@@ -72,7 +72,7 @@ def rule(plan: Plan, facts: Facts) -> Ruling:
     if facts.level == TYPE_NAME and risky:
         if facts.interactive:
             return Ruling(GuardVerdict.ASK_NAME, name=name)
-        sentence = f"cannot {plan.title} without confirmation by name; -y is not enough for this change"
+        sentence = f"cannot {plan.title} without --confirm; -y is not enough for this change"
         return Ruling(GuardVerdict.REFUSE, f"{sentence}{_where(facts)}", f"add --confirm {name}")
     if facts.yes or (facts.level == NONE and not risky):
         return Ruling(GuardVerdict.GO)
@@ -114,7 +114,7 @@ def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
             "run `logctl cluster info` to check which cluster the context's addresses reach",
         )
     if facts.level not in (NONE, CONFIRM, TYPE_NAME):
-        unknown = f" (logctl does not know the guard level {facts.level!r} of the context, and so refuses changes)"
+        unknown = f" (its --guard value {facts.level!r} is unknown to this logctl, so changes are refused)"
         known = "" if facts.level == READ_ONLY else unknown
         return Ruling(
             GuardVerdict.REFUSE,

@@ -92,7 +92,7 @@ class JournalledPlan:
 
     def plan(self) -> Plan:
         """The plan itself. Raises UsageError when this logctl cannot read it."""
-        return plan_from(self.document, f"the journal's plan {self.plan_id}")
+        return plan_from(self.document, f"plan {self.plan_id} in the audit journal")
 
     def step(self, number: int) -> StepRecord:
         return self.steps.get(number, StepRecord())
@@ -107,12 +107,12 @@ class JournalledPlan:
         was taken back already."""
         if self.running:
             raise Declined(
-                f"{self.plan_id} cannot be {verb}: process {self.pid} of {self.by} is still running the plan",
+                f"plan {self.plan_id} cannot be {verb}: process {self.pid} of {self.by} is still running the plan",
                 "wait for that process to finish, or stop it",
             )
         if self.undone_by is not None and self.undone_whole:
             raise Declined(
-                f"{self.plan_id} cannot be {verb}: it was undone by {self.undone_by}",
+                f"plan {self.plan_id} cannot be {verb}: it was undone by plan {self.undone_by}",
                 f"to revert the undo, if possible, run `logctl audit undo {self.undone_by}`",
             )
 
@@ -185,8 +185,8 @@ class History(NamedTuple):
         if found:
             ids = ", ".join(one.plan_id for one in found[:5])
             raise UsageError(f"{wanted!r} matches several plan ids: {ids}", "give more characters of the id")
-        hint = "the journal records the changes made from this machine: run `logctl audit list` for their plan ids"
-        raise UsageError(f"the journal has no plan {wanted!r}", hint)
+        hint = "run `logctl audit list` for the plan ids of the changes made from this machine"
+        raise UsageError(f"the audit journal has no plan {wanted!r}", hint)
 
 
 def read_history(journal: Journal) -> History:

@@ -111,7 +111,7 @@ class Journal:
 
     def _unwritable(self, error: OSError) -> Unwritable:
         return Unwritable(
-            f"logctl's journal of changes {self.path} cannot be written: {error.strerror}",
+            f"the audit journal {self.path} cannot be written: {error.strerror}",
             "a change that is not in the journal cannot be resumed or undone: make the folder writable, name another "
             "folder with XDG_STATE_HOME, or set LOGCTL_JOURNAL=off to go ahead without a journal",
         )
@@ -128,7 +128,7 @@ class Journal:
         except FileNotFoundError:
             return
         except OSError as error:
-            raise UsageError(f"logctl's journal of changes {self.path} cannot be read: {error.strerror}") from None
+            raise UsageError(f"the audit journal {self.path} cannot be read: {error.strerror}") from None
 
     def is_running(self, plan_id: str) -> bool:
         """Does a process hold the plan?"""

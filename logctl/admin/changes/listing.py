@@ -21,13 +21,13 @@ class ListedPlan(TypedDict):
     at: Annotated[str, "when the change was planned: ISO 8601, UTC"]
     state: Annotated[
         str,
-        "done, partly done, failed, unknown, interrupted, handed over (the cluster does the rest), running, undone or "
-        "partly undone",
+        "the plan's state: done, partly done, failed, unknown, interrupted, handed over (the cluster finishes the "
+        "change), running, undone or partly undone",
     ]
-    by: Annotated[str, "user@host"]
+    by: Annotated[str, "user@host that made the change"]
     command: str
     title: str
-    context: Annotated[str | None, "context of the change; null if no context was used"]
+    context: Annotated[str | None, "the context used for the change; null if no context was used"]
     bootstrap: Annotated[str, "bootstrap addresses used for the change"]
     cluster_id: str | None
     undoes: Annotated[str | None, "id of the plan that this plan undoes"]
@@ -35,7 +35,7 @@ class ListedPlan(TypedDict):
 
 
 class ShownStep(TypedDict):
-    step: Annotated[int, "from 1"]
+    step: Annotated[int, "position of the step in the plan, starting at 1"]
     state: Annotated[str, "the step's state: not begun, begun (no result recorded), done, partly done, failed, unknown"]
     risk: str
     sentence: str
@@ -46,16 +46,16 @@ class ShownStep(TypedDict):
 class ShownChange(TypedDict):
     kind: str
     name: str
-    before: Annotated[dict[str, Any] | None, "state of the resource before the change; null if absent"]
-    after: Annotated[dict[str, Any] | None, "target state of the resource; null if absent"]
-    seen: Annotated[dict[str, Any] | None, "state of the resource when the change was verified"]
+    before: Annotated[dict[str, Any] | None, "state of the resource before the change; null if it did not exist"]
+    after: Annotated[dict[str, Any] | None, "target state of the resource; null if the change removes it"]
+    seen: Annotated[dict[str, Any] | None, "state of the resource as read back after the change"]
     verified: bool
 
 
 class ShownPlan(ListedPlan):
     pid: Annotated[int, "id of the process that started the change"]
     error: Annotated[str, "error message; empty if the change did not fail"]
-    changed_at: Annotated[str, "time of the plan's latest journal entry: ISO 8601, UTC"]
+    changed_at: Annotated[str, "time of the plan's latest entry in the audit journal: ISO 8601, UTC"]
     resumed_by: Annotated[list[str], "user@host of each run that resumed the plan"]
     warnings: list[str]
     changes: list[ShownChange]
@@ -63,8 +63,8 @@ class ShownPlan(ListedPlan):
 
 
 class OfJournal(TypedDict):
-    journal: Annotated[str, "path of the journal file"]
-    damaged_lines: Annotated[int, "number of unreadable journal lines, which a crash can leave"]
+    journal: Annotated[str, "path of the audit journal file"]
+    damaged_lines: Annotated[int, "number of unreadable lines in the audit journal, as after a crash"]
 
 
 LISTED = Listing(

@@ -38,11 +38,14 @@ _REMOVED: Final = {
 
 
 def _elected(name: str, seen: Mapping[str, Any]) -> str:
-    return f"{name} is now led by broker {seen['leader']}" if "leader" in seen else f"{name} has a leader again"
+    if "leader" in seen:
+        return f"partition {name} is now led by broker {seen['leader']}"
+    return f"partition {name} has a leader again"
 
 
 def _moved(name: str, seen: Mapping[str, Any]) -> str:
-    return f"{name} is now on broker{'s' * (len(seen['brokers']) != 1)} {', '.join(map(str, seen['brokers']))}"
+    brokers = seen["brokers"]
+    return f"partition {name} is now on broker{'s' * (len(brokers) != 1)} {', '.join(map(str, brokers))}"
 
 
 def _set_aside(log_dir: str, seen: Mapping[str, Any]) -> str:
@@ -91,16 +94,18 @@ _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "program": _program,
     "throttles": _throttles_removed,
     "compaction": lambda name, seen: f"triggered the compaction of topic {name}",
-    "tier": lambda name, seen: f"topic {name} {'now uploads' if seen['uploads'] else 'no longer uploads'} its segments",
+    "tier": lambda name, seen: (
+        f"topic {name} {'now' if seen['uploads'] else 'no longer'} uploads its segments to remote storage"
+    ),
     "replicas": _moved,
-    "replica-dir": lambda name, seen: f"{name.replace('@', ' on broker ')} is now in {seen['path']}",
-    "log": lambda name, seen: f"{name} now begins at offset {seen['start']}",
-    "feature": lambda name, seen: f"{name} is now at level {seen['level']}",
+    "replica-dir": lambda name, seen: f"replica {name.replace('@', ' on broker ')} is now in {seen['path']}",
+    "log": lambda name, seen: f"partition {name} now begins at offset {seen['start']}",
+    "feature": lambda name, seen: f"feature {name} is now at level {seen['level']}",
     "voter": lambda name, seen: f"node {name} is now a voter",
     "vote": lambda name, seen: f"the node on {name} is {'now' if seen['votes'] else 'no longer'} a voter",
     "certificate": _renewed,
     "acl": lambda name, seen: f"added the ACL: {name}",
-    "transaction": lambda name, seen: f"aborted the transaction of {name}",
+    "transaction": lambda name, seen: f"aborted the transaction of transactional id {name}",
 }
 
 

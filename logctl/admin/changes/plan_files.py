@@ -200,8 +200,8 @@ def _wants(node: _Node) -> Wants:
         return Wants()
     node.only("topics configs settings looks")
     topics = None if "topics" in node.mapping() and node["topics"].value is None else node["topics"].texts()
-    settings = [_known(one, _is_entity, "has no settings") for one in node["settings"].each()]
-    looks = [_known(one, OBSERVERS.__contains__, "cannot be inspected") for one in node["looks"].each()]
+    settings = [_known(one, _is_entity, "is not a kind of resource with settings") for one in node["settings"].each()]
+    looks = [_known(one, OBSERVERS.__contains__, "is not a valid resource kind here") for one in node["looks"].each()]
     return Wants(topics, node["configs"].flag(), False, tuple(Entity(*one) for one in settings), tuple(looks))
 
 

@@ -76,7 +76,7 @@ def _heading(change: Change) -> str:
 
 def step_line(step: Step) -> str:
     """The step's sentence, what it waits for and what it risks."""
-    gates = f" (once {' and '.join(step.gates)} find nothing)" if step.gates else ""
+    gates = f" (once these health checks pass: {', '.join(step.gates)})" if step.gates else ""
     if step.risk is Risk.SAFE:
         return step.sentence + gates
     way_back = "" if step.undo is not None else ", cannot be undone"

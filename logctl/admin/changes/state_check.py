@@ -143,12 +143,12 @@ def stale(moved: Iterable[tuple[Change, State]], types: Types = MappingProxyType
 
 def _told(before: State, seen: State, types: Types) -> str:
     if before is None:
-        return "the resource has been created"
+        return "the resource did not exist then, and exists now"
     if seen is None:
         return "the resource no longer exists"
     was, now = flat(before), flat(seen)
     return ", ".join(
-        f"{key} was {_shown(value)} and is {_shown(now.get(key))}"
+        f"{key} was {_shown(value)} and is now {_shown(now.get(key))}"
         for key, value in was.items()
         if not _same(key.removeprefix("configs."), now.get(key), value, types)
     )

@@ -46,7 +46,7 @@ class TakeBack(NamedTuple):
         kept = [step for step in steps if not lost.intersection(about(plan, step))]
         reasons = tuple(dict.fromkeys(f"{step.sentence}: {reason}" for step, reason in hopeless))
         if reasons and not kept:
-            raise OperationFailed(f"{self.record.plan_id} cannot be undone: {'; '.join(reasons)}")
+            raise OperationFailed(f"plan {self.record.plan_id} cannot be undone: {'; '.join(reasons)}")
         changes = [one for one in reversed(plan.changes) if one.resource in there - lost]
         undo = Plan(
             f"undo {self.record.plan_id}: {plan.title}",
@@ -116,7 +116,7 @@ def _no_way_back(step: Step, gone: set[int]) -> str:
     if missing := sorted(gone & _nodes_needed(step.undo)):
         return f"node {', '.join(map(str, missing))} has left the cluster"
     is_lost = secrets_missing(concealed(step.undo.arguments))
-    return "the previous value is a secret, which is not kept in the journal of changes" if is_lost else ""
+    return "the previous value is a secret, which is not kept in the audit journal" if is_lost else ""
 
 
 def _way_back(plan: Plan, step: Step) -> Step:

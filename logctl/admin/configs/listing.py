@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 class LayerItem(TypedDict):
     name: str
-    value: Annotated[str | None, "the setting's value from this source; null for a secret"]
+    value: Annotated[str | None, "the setting's value at this level of precedence; null for a secret"]
     source: str
 
 
@@ -24,7 +24,9 @@ class SettingItem(TypedDict):
     entity_name: str
     value: Annotated[str | None, "the setting's effective value; null for a secret"]
     source: Annotated[str, "where the setting's effective value comes from"]
-    default: Annotated[str | None, "the value that applies if the setting is unset; null: secret or not reported"]
+    default: Annotated[
+        str | None, "the value that applies if the setting is unset; null for a secret, or if not reported"
+    ]
     set_here: Annotated[bool, "whether the setting is set on the entity itself, not inherited"]
     read_only: bool
     sensitive: Annotated[bool, "whether the setting is a secret, whose value is never shown"]
@@ -76,8 +78,8 @@ def setting_item(entity: Entity, config: Config) -> SettingItem:
 
 
 class Side(TypedDict):
-    value: Annotated[str | None, "the setting's value; null for a secret or an unknown setting"]
-    source: Annotated[str | None, "where the setting's value comes from; null for an unknown setting"]
+    value: Annotated[str | None, "the setting's value; null for a secret, or if the entity has no such setting"]
+    source: Annotated[str | None, "where the setting's value comes from; null if the entity has no such setting"]
     known: bool
 
 

@@ -115,7 +115,8 @@ def losses(entity: Entity, before: Retention | None, after: Retention | None) ->
         ]
         if not found and "delete" not in before.policy:
             found = [
-                f"{prefix}{_POLICY} with delete permanently removes records of {entity} beyond the retention limits"
+                f"adding delete to {prefix}{_POLICY} permanently removes records of {entity} "
+                "beyond the retention limits"
             ]
     if "compact" in after.policy - before.policy:
         found.append(
@@ -123,6 +124,6 @@ def losses(entity: Entity, before: Retention | None, after: Retention | None) ->
         )
     if before.is_tiered and not after.is_tiered:
         found.append(
-            f"switching {TOPIC_SWITCH} off permanently deletes the records of {entity} that are not on the disks"
+            f"switching {TOPIC_SWITCH} off permanently deletes the records of {entity} that are only in remote storage"
         )
     return found

@@ -77,7 +77,7 @@ def named_by(names: Mapping[str, Sequence[str]], patterns: Sequence[str] = (), b
         raise UsageError("no topic, broker or other entity was named", _WAYS)
     kinds = {entity.kind.replace("all", "broker") for entity in entities} | ({"topic"} if patterns else set())
     if len(kinds) > 1:
-        raise UsageError("entities of different types cannot be combined in one command", _WAYS)
+        raise UsageError("different entity types, such as topic and broker, cannot be combined in one command", _WAYS)
     for entity in entities:
         entity.check()
     return Named(tuple(dict.fromkeys(entities)), patterns=tuple(patterns))

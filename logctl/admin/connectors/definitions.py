@@ -103,7 +103,10 @@ def _read(path: str) -> list[ConnectorDefinition]:
         if suffix == ".properties" or _PROPERTY_LINE.search(text):
             config = {pair.name: pair.value for pair in parse_settings(text, source)}
             if any(config.get(key, "").startswith(('"', "'")) for key in ("name", CLASS)):
-                raise UsageError(f"{source}: quotes are part of a value in a properties file", "remove the quotes")
+                raise UsageError(
+                    f"{source}: `name` or {CLASS} is in quotes, which a properties file treats as part of the value",
+                    "remove the quotes",
+                )
             return [ConnectorDefinition(config.get("name", ""), config, where=source)]
     text = decoded(data, source)
     if suffix == ".json":
@@ -134,13 +137,13 @@ def _settings(value: Value) -> dict[str, str]:
 
 def _state(value: Value | None) -> str | None:
     if value is not None and value.text().lower() not in TARGET_STATES:
-        raise value.wrong(f"the state must be one of {', '.join(TARGET_STATES)}")
+        raise value.wrong(f"the connector's state must be one of {', '.join(TARGET_STATES)}")
     return None if value is None else value.text().lower()
 
 
 def _from_resource(document: Value, fields: Mapping[str, Value]) -> ConnectorDefinition:
     if fields["kind"].text() != "KafkaConnector":
-        raise fields["kind"].wrong("only resources of the kind KafkaConnector define a connector")
+        raise fields["kind"].wrong("only Kubernetes resources of the kind KafkaConnector define a connector")
     spec = fields["spec"].fields(("class", "tasksMax", "config", "state"), ("class",))
     metadata = _pairs(fields["metadata"]) if "metadata" in fields else {}
     config = {CLASS: spec["class"].text(), **(_settings(spec["config"]) if "config" in spec else {})}

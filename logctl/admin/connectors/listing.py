@@ -16,27 +16,29 @@ if TYPE_CHECKING:
 
 
 class OfWorker(TypedDict):
-    url: Annotated[str, "the Connect worker that answered"]
+    url: Annotated[str, "the URL of the Connect worker that answered"]
 
 
 class ListedTask(TypedDict):
     id: int
     state: str
     worker: str | None
-    cause: Annotated[str | None, "the root cause of its failure"]
+    cause: Annotated[str | None, "the root cause of the task's failure; null unless the task has failed"]
 
 
 class ConnectorFacts(TypedDict):
     name: str
-    type: Annotated[str, "source, sink or unknown"]
+    type: Annotated[str, "the connector's type: source, sink or unknown"]
     plugin: str
-    state: Annotated[str, "of the connector's own instance: running, paused, stopped, failed, unassigned or restarting"]
+    state: Annotated[
+        str, "the connector's state, apart from its tasks: running, paused, stopped, failed, unassigned or restarting"
+    ]
     failed: Annotated[bool, "whether the connector or a task has failed"]
     task_count: int
     running_tasks: int
     failed_tasks: int
-    lag: Annotated[int | None, "of a sink: the records behind its committed offsets"]
-    cause: Annotated[str | None, "the root cause of the first failure"]
+    lag: Annotated[int | None, "a sink connector's consumer lag, in records; null for a source, or if unknown"]
+    cause: Annotated[str | None, "the root cause of the connector's failure, or else of its first failed task"]
 
 
 class ListedConnector(ConnectorFacts):
@@ -46,25 +48,27 @@ class ListedConnector(ConnectorFacts):
 
 class ConnectorSetting(TypedDict):
     name: str
-    value: Annotated[str, "with (not shown) in place of secrets"]
-    task: Annotated[int | None, "with --task-settings: the task that has the setting"]
+    value: Annotated[str, "the setting's value, with secrets replaced by '(not shown)'"]
+    task: Annotated[int | None, "with --task-settings: id of the task that has the setting"]
 
 
 class DescribedConnector(ListedConnector):
-    group: Annotated[str | None, "the consumer group of a sink"]
-    topics: Annotated[list[str] | None, "the topics that it has used; null where the worker does not track them"]
-    traces: Annotated[dict[str, str], "with --trace: the stack trace of each failed instance"]
+    group: Annotated[str | None, "the consumer group of a sink connector"]
+    topics: Annotated[
+        list[str] | None, "the topics that the connector has used; null if the worker does not track topics"
+    ]
+    traces: Annotated[dict[str, str], "with --trace: the stack traces of the failed connector and its failed tasks"]
     settings: list[ConnectorSetting]
 
 
 class ConnectorOffset(TypedDict):
-    name: Annotated[str, "TOPIC:PARTITION of a sink, or the partition as JSON"]
+    name: Annotated[str, "TOPIC:PARTITION of a sink connector's offset, or a source connector's partition as JSON"]
     partition: dict[str, Any] | None
     offset: dict[str, Any]
 
 
 class ListedPlugin(TypedDict):
-    name: Annotated[str, "the class"]
+    name: Annotated[str, "the plugin's class name"]
     type: str
     version: str | None
 
@@ -85,12 +89,12 @@ class ListedLogger(TypedDict):
 
 
 class ConnectCluster(TypedDict):
-    name: Annotated[str, "the URL of the worker that answered"]
+    name: Annotated[str, "the URL of the Connect worker that answered"]
     version: str | None
     commit: str | None
     kafka_cluster_id: str | None
-    health: Annotated[str | None, "null for workers before Apache Kafka 3.9"]
-    workers: Annotated[list[str], "those that run a connector or a task"]
+    health: Annotated[str | None, "the Connect worker's status from /health; null before Apache Kafka 3.9"]
+    workers: Annotated[list[str], "the Connect workers that run a connector or a task"]
     connectors: int
     tasks: int
 

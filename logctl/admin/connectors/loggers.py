@@ -61,7 +61,7 @@ class SetLogLevel(NamedTuple):
         state, act = snapshot.states[resource] or {}, self._act(self.level)
         present, below = state.get("level"), state.get("levels_below")
         if present == self.level and not below:
-            return Plan(act.sentence, notes=(f"logger {self.logger} is at {present} already",), wants=self.wants())
+            return Plan(act.sentence, notes=(f"logger {self.logger} already has level {present}",), wants=self.wants())
         step = Step(*act, (resource,), self._act(present) if present and not below else None)
         change = Change(resource, {"level": present}, {"level": self.level})
         return Plan(act.sentence, (change,), (step,), wants=self.wants())
@@ -80,8 +80,8 @@ def store_level(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, Sta
     while not api.deadline.expired:
         seen = _state(read_loggers(api), name)
         if seen == {"level": level, "levels_below": []}:
-            others = "; the other workers keep their level" if is_local else "; the other workers follow"
+            others = "; the other workers keep their level" if is_local else "; the other workers get the same level"
             return f"logger {name} is now at {level} on the worker at {api.service.url}{others}", seen
         backoff.pause(api.deadline)
-    message = f"logger {name} was not seen at {level} {api.deadline.limit}"
+    message = f"the Connect worker did not report level {level} for logger {name} {api.deadline.limit}"
     raise DeadlineExceeded(message, "check with `logctl connector loggers`")

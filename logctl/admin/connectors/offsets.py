@@ -40,7 +40,7 @@ def read_offsets(api: ConnectApi, name: str) -> dict[str, str]:
     try:
         entries = api.get(connector_path(name, "/offsets"))["offsets"]
     except NotFound:
-        raise OperationFailed("the offsets of connectors need workers of Apache Kafka 3.5 or later") from None
+        raise OperationFailed("reading connector offsets needs Connect workers of Apache Kafka 3.5 or later") from None
     secrets = unmistakable(connector.secrets)
 
     def masked(value: Any) -> Any:
@@ -74,7 +74,7 @@ def parse_offsets(
     found: dict[str, str | None] = {}
     for key, value in entries:
         if not isinstance(key, dict) or not isinstance(value, dict | None):
-            raise UsageError("a partition must be a JSON object, and an offset a JSON object or null")
+            raise UsageError("a connector's partition must be a JSON object, and its offset a JSON object or null")
         if canonical(key) in found:
             raise UsageError(f"the partition {masked_text(canonical(key))} is given twice")
         found[canonical(key)] = None if value is None else canonical(value)
@@ -121,14 +121,15 @@ class ChangeOffsets(NamedTuple):
         after = {partition: offset for partition, offset in wanted.items() if present.get(partition) != offset}
         title = f"{'reset' if self.offsets is None else 'set'} the offsets of connector {name}"
         if not after:
-            note = "has no offsets" if self.offsets is None else "has these offsets already"
+            note = "has no offsets" if self.offsets is None else "already has the requested offsets"
             return Plan(title, notes=(f"connector {name} {note}",), wants=self.wants())
         if connector.target_state != STOPPED:
             hint = "run `logctl connector stop` first, and `logctl connector resume` afterwards"
             raise OperationFailed(f"cannot {title}: the connector is {connector.instance.state}, not stopped", hint)
         if self.offsets is not None and _has_secret(after, unmistakable(connector.secrets)):
             hint = "remove all offsets with `logctl connector reset-offsets`"
-            raise UsageError(f"cannot {title}: a partition or an offset contains a secret, or {HIDDEN}", hint)
+            message = f"cannot {title}: a partition or an offset contains a secret, or the placeholder {HIDDEN}"
+            raise UsageError(message, hint)
         before = {partition: present.get(partition) for partition in after}
         restore = {"name": name, "offsets": before}
         undo = Undo("connector.set_offsets", f"restore the offsets of connector {name}", restore, Risk.DESTRUCTIVE)
@@ -163,7 +164,7 @@ def _differing(wanted: Offsets, seen: Offsets) -> dict[str, str | None]:
 
 def store_offsets(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, State]:
     if _has_secret(arguments["offsets"]):
-        raise UsageError(f"an offset of connector {arguments['name']} contains {HIDDEN} in place of a secret")
+        raise UsageError(f"an offset of connector {arguments['name']} has the placeholder {HIDDEN} for a secret")
     check_offsets(api, arguments["name"], arguments["offsets"])
     return _changed(api, arguments["name"], arguments["offsets"], "set")
 
@@ -186,7 +187,8 @@ def _changed(api: ConnectApi, name: str, wanted: Offsets, verb: str) -> tuple[st
             if refusal is not None:
                 break
             backoff.pause(api.deadline)
-    reason = refusal.message if refusal else f"the new offsets of connector {name} were not seen {api.deadline.limit}"
+    unconfirmed = f"the worker did not report the new offsets of connector {name} {api.deadline.limit}"
+    reason = refusal.message if refusal else unconfirmed
     if left is not None and (moved := [_label(partition) for partition in due if partition not in left]):
         raise PartialFailure(
             f"the offsets of connector {name} were changed in {len(moved)} of {len(due)} partitions: {abridged(moved)}",

@@ -131,7 +131,7 @@ class RestartConnectors(NamedTuple):
             raise OperationFailed(f"connector {name} is stopped, and cannot be restarted", hint)
         if unknown := sorted(set(self.tasks) - {task.task for task in connector.tasks}):
             tasks = counted(len(connector.tasks), "task")
-            raise OperationFailed(f"connector {name} has no task {unknown[0]}: it has {tasks}, counted from 0")
+            raise OperationFailed(f"connector {name} has no task {unknown[0]}: it has {tasks}, numbered from 0")
         if self.failed:
             sentence = f"restart the failed instances of connector {name} ({connector.cause})"
         elif self.tasks:
@@ -163,7 +163,7 @@ def _joined(verb: str, names: Sequence[str], parts: Sequence[Plan], wants: Wants
 
 
 def _failure_warnings(connector: Connector) -> tuple[str, ...]:
-    advice = "see `logctl connector restart --failed`"
+    advice = "to retry, run `logctl connector restart --failed`"
     return (f"connector {connector.name}: {connector.cause}; {advice}",) if connector.failures else ()
 
 
@@ -206,7 +206,7 @@ def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dic
     for key, value in config.items():
         if HIDDEN in value and masked.get(key) != value:
             raise UsageError(
-                f"connector {definition.name}: {key} contains {HIDDEN} in place of a secret",
+                f"connector {definition.name}: {key} contains the placeholder {HIDDEN} instead of a secret",
                 "write the whole value, or a reference to a config provider such as ${env:NAME}",
             )
     return {key: clear[key] if HIDDEN in value else value for key, value in sorted(config.items())}
@@ -216,7 +216,7 @@ def _misspelt(name: str, keys: Iterable[str], known: Sequence[str]) -> list[str]
     """Plugins accept settings that they do not declare, so only a name close to a declared one is reported."""
     near = {key: get_close_matches(key, known, 1, 0.88) for key in keys if key not in known}
     return [
-        f"connector {name}: the plugin does not declare {key}; did you mean {found[0]}?"
+        f"connector {name}: the plugin declares no setting {key}; did you mean {found[0]}?"
         for key, found in near.items()
         if found and key.count(".") <= found[0].count(".")
     ]
@@ -266,7 +266,8 @@ def _updated(present: Connector, config: Mapping[str, str], passwords: Passwords
         before["state"], after["state"] = present.target_state, state
         steps.insert(len(steps) if state == RUNNING else 0, _state_step(name, present.target_state, state))
     if not steps:
-        return Plan("", notes=(f"connector {name} has these settings already",), warnings=_failure_warnings(present))
+        note = f"connector {name} already has the requested settings"
+        return Plan("", notes=(note,), warnings=_failure_warnings(present))
     return Plan("", (Change(Resource(CONNECTOR, name), before, after),), tuple(steps))
 
 
@@ -288,4 +289,4 @@ def _diff_line(key: str, old: str | None, new: str | None, passwords: Passwords)
     was, now = masked_value(key, old or "", passwords), masked_value(key, new or "", passwords)
     if old is None or new is None:
         return f"+ {key}: {now}" if old is None else f"- {key}: {was}"
-    return f"~ {key}: {was} -> {now}" if was != now else f"~ {key}: {now}, with another secret"
+    return f"~ {key}: {was} -> {now}" if was != now else f"~ {key}: {now} (the hidden secret changes)"

@@ -25,7 +25,7 @@ from logctl.errors import AccessDenied, OperationFailed
 def listed_items(api: ConnectApi, connectors: Sequence[Connector]) -> list[ListedConnector]:
     lags, reason = sink_lags(api, connectors)
     if reason:
-        api.cluster.warn_operator(f"the lag of sinks is unknown: {reason}")
+        api.cluster.warn_operator(f"the lag of sink connectors is unknown: {reason}")
     return [connector_item(connector, lags.get(connector.name)) for connector in connectors]
 
 

@@ -39,8 +39,8 @@ def settings_to_read(session: Session, name: str, given: Mapping[str, str | Secr
             found.append(key)
         elif key in passwords or not str(value).startswith("file:"):
             session.cluster.warn_operator(
-                f"connector {name}: {key} is not known to be a secret, so its value is sent as written; "
-                "for a value from elsewhere use a config provider of the worker, such as ${env:NAME}"
+                f"connector {name}: {key} is not a known secret setting, so its value is sent to the worker as literal "
+                "text; to load the value from elsewhere, use a config provider of the worker, such as ${env:NAME}"
             )
     return found
 
@@ -63,7 +63,7 @@ def with_secrets(
         except UsageError as error:
             if warnings is None:
                 raise UsageError(f"{definition.where}: {error.message}", error.hint) from None
-            warnings.append(f"{definition.where}: {key} was not compared: {error.message}")
+            warnings.append(f"{definition.where}: {key} was not compared with its current value: {error.message}")
             config[key] = (present or {}).get(key, config[key])
         session.deadline.renew()
     return config
@@ -77,6 +77,6 @@ def refuse_clear_secrets(given: Mapping[str, str | Secret], passwords: Passwords
         if has_clear_secret(key, value, passwords.names):
             ways = WAYS if is_secret_name(key, passwords.names) else "prompt:"
             raise UsageError(
-                f"{key}: a secret on the command line can be read by others",
+                f"{key}: a secret on the command line can be read by other users of this machine",
                 f"give the value as {ways}, or in a file with `logctl connector apply`",
             )

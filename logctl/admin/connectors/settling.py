@@ -109,7 +109,7 @@ def settled(api: ConnectApi, expected: Expectation) -> Connector:
         if connector is not None:
             if settling.is_settled(connector, time.monotonic()):
                 return connector
-            seen = summary(connector) if expected.is_applied(connector) else "the worker shows other settings"
+            seen = summary(connector) if expected.is_applied(connector) else "the new settings are not in effect"
         deadline.pause(_POLL_S if time.monotonic() - began_s < _QUICK_POLLS_S else _SLOW_POLL_S)
     raise DeadlineExceeded(
         f"connector {expected.name} was not reported as {expected.state or 'ready'} {deadline.limit}: "

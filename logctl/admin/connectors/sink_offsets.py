@@ -32,9 +32,9 @@ def check_sink_offsets(api: ConnectApi, connector: Connector, offsets: Mapping[s
     positions = _positions(offsets) if connector.type == "sink" else {}
     if not positions:
         return ()
-    unchecked = "the partitions and offsets were not checked"
+    unchecked = "the given partitions and offsets were not checked against the brokers"
     if _OTHER_BROKERS in connector.settings:
-        return (f"{unchecked}: the connector has {_OTHER_BROKERS}",)
+        return (f"{unchecked}: the connector sets {_OTHER_BROKERS}",)
     try:
         return _compare(api, positions, api.deadline.at_most(min(_TIMEOUT_S, api.deadline.left_s / 3)))
     except (Cancelled, UnknownPartitions):
@@ -54,7 +54,7 @@ def _compare(api: ConnectApi, positions: Mapping[tuple[str, int], int], deadline
     for failure in snapshot.failures.values():
         raise failure
     return tuple(
-        f"offset {positions[topic, number]} is outside the log of {topic}:{number} ({log.first} to {log.end}); "
+        f"offset {positions[topic, number]} is outside the log of {topic}:{number} (offsets {log.first} to {log.end}); "
         "the sink will continue where its auto.offset.reset points, by default at the oldest record"
         for (topic, number), log in ranges(api.cluster, positions, False, deadline).items()
         if not log.first <= positions[topic, number] <= log.end

@@ -162,8 +162,8 @@ def check_setting(name: str, value: str) -> None:
         raise UsageError(f"{name!r} cannot be the name of a setting", "use only letters, digits, '.', '_' and '-'")
     if name in _OWN_FIELDS:
         raise UsageError(
-            f"{name} has its own field in the inventory, and cannot be given as a setting",
-            f"set `{_OWN_FIELDS[name]}` in the node's inventory entry instead",
+            f"{name} cannot be given as a setting, because each node in the context has a field for it",
+            f"set `{_OWN_FIELDS[name]}` in the node's entry under `nodes:` instead",
         )
     refuse_secret(name, value)
 
@@ -172,8 +172,8 @@ def refuse_secret(name: str, value: str) -> None:
     """Raises UsageError for a node setting that holds a password or a key."""
     if looks_secret(name) and "${" not in value:
         raise UsageError(
-            f"{name} is a secret, and its value would be stored in the plan and in logctl's journal of changes",
-            f"keep the secret in a file on the machine, and write {name}=${{file:PATH:KEY}}",
+            f"{name} is a secret, and its value would be stored in the plan and in logctl's audit journal",
+            f"keep the secret in a file on the node's machine, and write {name}=${{file:PATH:KEY}}",
         )
 
 

@@ -49,8 +49,8 @@ def _tls(settings: TlsSettings) -> dict[str, str]:
 
     if not settings.check_certificate:
         raise UsageError(
-            "Java's clients always check certificates, and enable.ssl.certificate.verification is false",
-            "set ssl.truststore.location to the authority's certificate instead",
+            "enable.ssl.certificate.verification=false cannot apply to Java clients, which always check certificates",
+            "set ssl.truststore.location to the CA's certificate instead",
         )
     properties = {"ssl.endpoint.identification.algorithm": "https" if settings.check_host_name else ""}
     if settings.versions:

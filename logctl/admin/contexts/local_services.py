@@ -77,9 +77,9 @@ def _chosen(kind: ServiceKind, present: list[LocalService], remembered: list[Loc
     if chosen := instances.get(next(iter(instances)) if len(instances) == 1 else default):
         return chosen
     choices = (f"{_IDENTITY_NAMES[kind.name]} {name} ({_state(instances[name])})" for name in sorted(instances))
-    start = f", or start the default one with `logctl {kind.name} run`" if default in instances else ""
+    start = f", or start the default service with `logctl {kind.name} run`" if default in instances else ""
     raise AmbiguousService(
-        f"cannot choose a {kind.title}: this machine has several for the cluster: {', '.join(choices)}",
+        f"cannot choose a {kind.title}: the cluster has several local services: {', '.join(choices)}",
         f"give --{kind.name} URL, or set {kind.prefix}url in the context{start}",
     )
 
@@ -92,15 +92,16 @@ def _state(instances: Sequence[LocalService]) -> str:
 
 def restart_hint(service: LocalService) -> str:
     """For a service that has died."""
-    forget = f"or remove its entry with `logctl service stop {service.name}`"
+    forget = f"or remove it from `logctl service list` with `logctl service stop {service.name}`"
     if service.data is not None:
-        return f"start it with `logctl up --data {shlex.quote(service.data)} --detach`, {forget}"
+        return f"start the service with `logctl up --data {shlex.quote(service.data)} --detach`, {forget}"
     if service.kind == "mirror":
-        return f"start it with `logctl mirror run --name {service.name} --detach` and the options that it had, {forget}"
+        command = f"logctl mirror run --name {service.name} --detach"
+        return f"start the service with `{command}` and its previous options, {forget}"
     cluster = ("-C", service.context) if service.context else ("-b", service.bootstrap)
     words = ["logctl", service.kind, "run", *cluster, "--name", service.name]
     if port := urlsplit(service.url).port:
         words += ["--port", str(port)]
     if service.kind in ("registry", "connect") and service.identity not in ("", DEFAULT_IDENTITIES[service.kind]):
         words += ["--topic", service.identity] if service.kind == "registry" else ["-c", f"group.id={service.identity}"]
-    return f"start it with `{shlex.join(words)} --detach` and any other options that it had, {forget}"
+    return f"start the service with `{shlex.join(words)} --detach` and its other previous options, {forget}"

@@ -123,7 +123,7 @@ def _token_source(given: LoginProperties) -> TokenSource:
 
     source = given.values.latest(ENDPOINT, TOKEN_COMMAND)
     if source is None:
-        raise UsageError("OAUTHBEARER needs a source of tokens", f"set {ENDPOINT} or {TOKEN_COMMAND}")
+        raise UsageError("OAUTHBEARER needs a token endpoint or a token command", f"set {ENDPOINT} or {TOKEN_COMMAND}")
     if source == ENDPOINT:
         return from_endpoint(
             given.text(ENDPOINT),
@@ -135,7 +135,8 @@ def _token_source(given: LoginProperties) -> TokenSource:
     command = given.values[TOKEN_COMMAND]
     if command.is_from_file:
         raise UsageError(
-            f"{command.origin}: a properties file may not set a token command, because such files are often shared",
+            f"{command.origin}: a properties file may not set a token command, because anyone who supplies the file "
+            "could then run commands as you",
             f"give {TOKEN_COMMAND} with -X, or in a context",
         )
     return from_command(given.text(TOKEN_COMMAND))

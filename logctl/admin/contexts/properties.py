@@ -115,7 +115,8 @@ def _refers(name: str, value: str) -> bool:
 
 def _check_flag(name: str) -> None:
     if name.endswith("timeout.ms"):
-        raise UsageError(f"-X {name}: logctl has one timeout for the whole command", "use --timeout instead")
+        message = f"-X {name}: this client property is not supported; logctl has one timeout for the whole command"
+        raise UsageError(message, "use --timeout instead")
     if name in KNOWN_ELSEWHERE:
         raise UsageError(f"-X {name}: this client property has no effect in logctl")
     if name not in USED:
@@ -233,7 +234,9 @@ def _protocol(values: MergedProperties, addresses: str) -> tuple[str, list[str]]
         origin = values["security.protocol"].origin
         raise UsageError(f"{origin}: security.protocol must be one of {', '.join(PROTOCOLS)}, not {protocol}")
     if protocol and in_front not in ("", protocol):
-        return protocol, [f"the address begins with {in_front}, but security.protocol={protocol} takes precedence"]
+        return protocol, [
+            f"the bootstrap address begins with {in_front}://, but security.protocol={protocol} takes precedence"
+        ]
     return protocol or in_front or "PLAINTEXT", []
 
 

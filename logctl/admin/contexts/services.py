@@ -188,7 +188,10 @@ def _client(kind: ServiceKind, settings: ServiceSettings, cluster: Cluster) -> J
     where = "in the context" if _origin(cluster)[0].is_mirror_side else "in the context, or with -X"
     hint = f"{'check' if login else 'set'} {kind.prefix}{LOGIN} (user:password) {where}"
     if settings.withheld and not login:
-        hint = f"the login of {settings.withheld} is only sent to the URLs of its {kind.prefix}url; {hint}"
+        hint = (
+            f"the login from {settings.withheld} was not sent, because the URL is not in the {kind.prefix}url set "
+            f"there; {hint}"
+        )
     headers = basic_authorization(login.reveal()) if login else {}
     trust_hint = f"set {kind.prefix}ssl.ca.location to the certificate of the issuing CA, {where.replace(',', '')}"
     return JsonService(f"the {kind.title}", settings.urls, headers, tls, hint, trust_hint)

@@ -86,7 +86,7 @@ def ssh_host(name: str, user: str | None = None) -> SshHost:
         found = config.lookup(name)
         port = int(found["port"]) if "port" in found else None
     except (ValueError, KeyError, ImportError, CouldNotCanonicalize) as error:  # `Match exec` needs another library
-        raise UsageError(f"{_FILE} cannot be applied to {name}: {error or type(error).__name__}") from None
+        raise UsageError(f"{_FILE} cannot be applied to host {name}: {error or type(error).__name__}") from None
     kind, _, proxy = found.get("proxy", "").partition(" ")
     proxy = "" if proxy.lower() == "none" else proxy
     command = proxy if kind == "proxycommand" else ""

@@ -9,6 +9,7 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, count, duration, frequ
 from logctl.admin.listings.listing import Listing, Nested, OfCluster
 from logctl.admin.listings.text import neutral
 from logctl.admin.listings.units import count_text, duration_text, rate_count_text
+from logctl.admin.wording import counted
 
 if TYPE_CHECKING:
     from logctl.admin.groups.groups import FoundGroups
@@ -31,11 +32,11 @@ class LaggingPartition(TypedDict):
     end: Annotated[int | None, "the last stable offset, up to which read_committed consumers can read"]
     log_end: Annotated[int | None, "the partition's end offset, including records of open transactions"]
     lag: Annotated[int | None, "number of unread records; null if the committed offset or end offset is unknown"]
-    uncommitted_lag: Annotated[int | None, "the lag of a read_uncommitted consumer, measured to log_end"]
+    uncommitted_lag: Annotated[int | None, "a read_uncommitted consumer's lag, including records of open transactions"]
     waits_for: Annotated[str | None, "the open transaction that holds back the last stable offset"]
     time_lag_ms: Annotated[int | None, "age of the oldest unread record; 0: no lag; null: not measured"]
-    commit_rate: Annotated[float | None, "records per second that the group commits, over the sampling window"]
-    produce_rate: Annotated[float | None, "records per second that are produced, over the sampling window"]
+    commit_rate: Annotated[float | None, "records per second that the group commits, averaged over the lag samples"]
+    produce_rate: Annotated[float | None, "records per second produced to the partition, averaged over the lag samples"]
     catch_up_ms: Annotated[int | None, "estimated time until the lag is zero; null: the group is not catching up"]
     never_catches_up: Annotated[bool, "whether the lag never reaches zero at the current produce and commit rates"]
     lag_rate: Annotated[float | None, "records per second by which the lag grows; negative while it shrinks"]
@@ -55,10 +56,12 @@ class LaggingGroup(TypedDict):
     time_lag_ms: Annotated[int | None, "age of the oldest unread record in any of the group's partitions"]
     commit_rate: float | None
     produce_rate: float | None
-    catch_up_ms: Annotated[int | None, "estimated time until the last partition has caught up; null: never, or unknown"]
-    never_catches_up: Annotated[bool, "whether a partition never catches up at current produce and commit rates"]
+    catch_up_ms: Annotated[int | None, "estimated time until every partition's lag is zero; null: never, or unknown"]
+    never_catches_up: Annotated[
+        bool, "whether any partition's lag never reaches zero at the current produce and commit rates"
+    ]
     lag_rate: Annotated[float | None, "records per second by which the total lag grows; negative while it shrinks"]
-    verdict: Annotated[Word | None, "the worst lag verdict of the group's partitions; null: unknown"]
+    verdict: Annotated[Word | None, "the worst assessment of the group's progress on any partition; null: unknown"]
     reason: str
     member_count: int
     partition_count: int
@@ -222,21 +225,22 @@ def _rounded(rate: float | None) -> float | None:
 
 
 def _headline(item: Mapping[str, Any]) -> str:
+    unknown_count = item["unknown_count"]
     parts = [
         f"group {item['name']}",
         f"state {item['state']}",
         f"partitions {item['partition_count']}",
         f"total lag {count_text(item['total_lag'])}",
         *(
-            [f"{count_text(item['total_uncommitted_lag'])} with open transactions"]
+            [f"lag {count_text(item['total_uncommitted_lag'])} including open transactions"]
             if item["total_uncommitted_lag"] != item["total_lag"]
             else []
         ),
-        *([f"{item['unknown_count']} without a committed offset"] if item["unknown_count"] else []),
-        *([f"oldest unread {duration_text(item['time_lag_ms'])} old"] if item["time_lag_ms"] else []),
+        *([f"{counted(unknown_count, 'partition')} without a committed or end offset"] if unknown_count else []),
+        *([f"oldest unread record {duration_text(item['time_lag_ms'])} old"] if item["time_lag_ms"] else []),
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
         *([f"writes {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
-        *([f"caught up in {duration_text(item['catch_up_ms'])}"] if item["catch_up_ms"] is not None else []),
+        *([f"catches up in {duration_text(item['catch_up_ms'])}"] if item["catch_up_ms"] is not None else []),
         *([f"catches up {catch_up_text(item)}"] if item["never_catches_up"] and item["lag_rate"] is not None else []),
     ]
     verdict = f"{item['verdict'] or 'no verdict'}: {item['reason']}"

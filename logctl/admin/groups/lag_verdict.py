@@ -40,6 +40,8 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final, Literal, NamedTuple
 
+from logctl.admin.wording import counted
+
 Word = Literal["ok", "warning", "rewinding", "stalled", "stopped"]
 
 SEVERITY: Final[dict[str | None, int]] = {
@@ -97,7 +99,7 @@ class LagVerdict(NamedTuple):
         return None if self.commit_rate is None or self.produce_rate is None else self.produce_rate - self.commit_rate
 
 
-_WITHIN_COMMITS: Final = "the lag is no more than what is produced in two commit intervals"
+_WITHIN_COMMITS: Final = "the lag is at most the number of records produced in two commit intervals"
 """There is no backlog, so a time to catch up would only measure the noise of the two rates."""
 _NO_COMMIT: Final = LagVerdict(None, "no offset has been committed")
 _EMPTY: Final = LagVerdict("ok", "there are no records to read")
@@ -171,7 +173,7 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
     last = points[-1]
     if known.start is not None and last.committed < known.start:
         gone = known.start - last.committed
-        return "warning", f"{_records(gone)} from offset {last.committed} on were deleted before they were read"
+        return "warning", f"the group missed {counted(gone, 'deleted record')} from offset {last.committed} on"
     if known.log_end is not None and last.committed > known.log_end:
         return (
             "warning",
@@ -180,7 +182,8 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
     if lag == 0:
         return "ok", "all records are read"
     if not known.read and not _is_self_assigned(points, patience_s):
-        return "stopped", f"no member is assigned, and {_records(lag)} {'is' if lag == 1 else 'are'} unread"
+        return "stopped", f"no member is assigned, and {counted(lag, 'record')} {'is' if lag == 1 else 'are'} unread"
+    unread = f"{counted(lag, 'record')} unread"
     highest = max(point.committed for point in points)
     still_s = _still_s(points)
     moved = still_s < points[-1].at_s - points[0].at_s
@@ -188,18 +191,18 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
     if last.committed < highest and not too_long:
         return "rewinding", f"the committed offset went back from {highest} to {last.committed}"
     if len(points) < 2:
-        return None, f"{_records(lag)} unread; a lag trend needs more than one sample"
+        return None, f"{unread}; a lag trend needs more than one sample"
     if too_long:
-        return "stalled", f"the committed offset has not moved for {_seconds(still_s)}, with {_records(lag)} unread"
+        return "stalled", f"the committed offset has not moved for {_seconds(still_s)}, with {unread}"
     if not moved:
-        return None, f"{_records(lag)} unread; {_seconds(still_s)} without progress is too short to count as stalled"
+        return None, f"{unread}; {_seconds(still_s)} without progress is too short to count as stalled"
     return _keeps_up(points, lag)
 
 
 def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
     commit_rate, produce_rate = _rates(points)
     if commit_rate is None or produce_rate is None:
-        return None, f"{_records(lag)} unread; a lag trend needs more samples"
+        return None, f"{counted(lag, 'record')} unread; a lag trend needs more samples"
     if lag <= produce_rate * 2 * _rhythm_s(points):
         return "ok", _WITHIN_COMMITS
     empty = sum(point.lag == 0 for point in points)
@@ -208,10 +211,10 @@ def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
     middle = len(points) // 2
     earlier, later = (min(point.lag for point in half) for half in (points[:middle], points[middle:]))
     if later < earlier and commit_rate > produce_rate:
-        return "ok", f"the lag fell from {earlier} to {later}"
+        return "ok", f"the lag fell from {earlier} to {counted(later, 'record')}"
     if len(points) < 3:
-        return None, f"{_records(lag)} unread; a lag trend needs more samples"
-    return "warning", f"the group is consuming, but its lag of {_records(lag)} is not shrinking"
+        return None, f"{counted(lag, 'record')} unread; a lag trend needs more samples"
+    return "warning", f"the group is consuming, but its lag of {counted(lag, 'record')} is not shrinking"
 
 
 def _since_rewind(points: Sequence[_Point]) -> Sequence[_Point]:
@@ -275,10 +278,6 @@ def _catch_up_s(lag: int, commit_rate: float | None, produce_rate: float | None)
     return lag / (commit_rate - produce_rate)
 
 
-def _records(count: int) -> str:
-    return "1 record" if count == 1 else f"{count} records"
-
-
 def _seconds(span_s: float) -> str:
     return f"{span_s:.0f} s" if span_s >= 9.5 else f"{span_s:.1f} s"
 
@@ -302,7 +301,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     if worst == "ok":
         reason = "all records are read" if not any(lags) else "the group keeps up"
     elif alike > 1:
-        reason += f" (and {alike - 1} more)"
+        reason += f" (and {alike - 1} more partition{'s' * (alike > 2)})"
     never = any(verdict.never for _, verdict in judged)
     undecided = (verdict for (_, verdict), lag in zip(judged, lags, strict=True) if lag and verdict.word is None)
     has_estimate = not never and all(verdict.catch_up_s is not None for verdict in undecided)

@@ -46,7 +46,7 @@ def live_group(name: str, state: Mapping[str, Any]) -> OperationFailed:
     """The refusal for a group that has members."""
     members = list(dict.fromkeys(state["members"]))
     shown = listed(members, 5)
-    suffix = f": {shown}" if shown else ""
+    suffix = f"; its members: {shown}" if shown else ""
     return OperationFailed(
         f"group {name} is {state['state']}, and must be empty{suffix}",
         f"stop the group's consumers, or remove dead members with `logctl group remove-members {name} --all`",

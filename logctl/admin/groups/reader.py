@@ -124,7 +124,7 @@ class GroupReader:
 
     def _on_lost(self, partitions: set[TopicPartition]) -> None:
         self._consumer.note(
-            f"group {self._group} revoked this consumer's partitions: records since the last commit are read again"
+            f"group {self._group} revoked this consumer's partitions: records since the last commit will be read again"
         )
         self._drop(partitions)
 

@@ -49,7 +49,7 @@ _DURATION: Final = re.compile(
 class ResetTo(Enum):
     EARLIEST = "the earliest offset"
     LATEST = "the end"
-    CURRENT = "where it is"
+    CURRENT = "the current offset"
     OFFSET = "the offset"
     SHIFT = "by a shift"
     TIME = "the time"
@@ -160,8 +160,8 @@ class ResetGroups(NamedTuple):
             offsets[at] = self._within(at, asked, doubts)
         if pending := [key(at) for at in offsets if (name, at) in self.pending]:
             doubts.append(
-                f"an open transaction has offsets of group {name} in {', '.join(pending)}, and its commit may undo the "
-                "reset: wait until the transaction has ended, or end it with `logctl txn terminate`"
+                f"an open transaction has pending offsets of group {name} in {', '.join(pending)}, and its commit may "
+                "undo the reset: wait until the transaction has ended, or end it with `logctl txn terminate`"
             )
         return offsets, doubts
 

@@ -59,7 +59,7 @@ def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, d
         if not topic:
             raise UsageError(f"{where}: the topic name is empty")
         if place in positions.get(group, {}):
-            raise UsageError(f"{where}: partition {partition} of {topic} is named twice")
+            raise UsageError(f"{where}: partition {partition} of topic {topic} is named twice")
         positions.setdefault(group, {})[place] = _number(offset, f"{where}: the offset", _LARGEST_OFFSET)
     return {group: positions[group] for group in wanted if group in positions}
 
@@ -100,7 +100,7 @@ def _columns(titles: list[str], where: str) -> list[int]:
     """Where the cells of a row stand under the titles. `group lag -o csv` calls the offset `committed`."""
     offset = "offset" if "offset" in titles else "committed"
     if offset not in titles:
-        raise UsageError(f"{where}: there is no column `offset`", f"the file's columns: {', '.join(titles)}")
+        raise UsageError(f"{where}: the file has no column `offset`", f"the file's columns: {', '.join(titles)}")
     return [titles.index(name) for name in ("group", "topic", "partition", offset) if name in titles]
 
 

@@ -54,7 +54,8 @@ def _pattern(option: str, text: str) -> re.Pattern[str]:
     if not text:
         raise UsageError(f"{option} is empty, and would match every name", hint)
     if re.search(r"\[:\^?[a-z]+:\]", text):
-        raise UsageError(f"{option} {text!r}: POSIX classes are not supported", r"write a range such as [a-z], or \d")
+        message = f"{option} {text!r}: POSIX character classes such as [:alpha:] are not supported"
+        raise UsageError(message, r"write a range such as [a-z], or \d")
     try:
         return re.compile(text)
     except (re.error, OverflowError, RecursionError) as error:
@@ -66,7 +67,8 @@ def parts_without(skipped: Iterable[str]) -> tuple[str, ...]:
     names = [name.strip() for value in skipped for name in value.split(",")]
     for name in names:
         if name not in OPTIONAL_PARTS:
-            raise UsageError(f"--skip: {name!r} is not an optional part", f"choose from {', '.join(OPTIONAL_PARTS)}")
+            message = f"--skip: {name!r} is not a category of metrics that can be skipped"
+            raise UsageError(message, f"choose from {', '.join(OPTIONAL_PARTS)}")
     if GROUPS in names:
         names.append(TIME_LAG)
     return tuple(part for part in READING_PARTS if part not in names)

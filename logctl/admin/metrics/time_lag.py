@@ -97,4 +97,4 @@ class TimeLagReader:
             elif oldest and oldest.offset is not None:
                 self._fetched[position] = _FetchedPosition(oldest.timestamp_ms, self._clock())
             elif not failures:
-                failures["records"] = DeadlineExceeded("the oldest unread records were not read before the timeout")
+                failures["records"] = DeadlineExceeded("fetching records to measure the lag in seconds timed out")

@@ -42,7 +42,7 @@ class PendingRead(Generic[T]):
         self.thread.join(max(0.0, self._end_s - time.monotonic()))
         if self.thread.is_alive():
             self.deadline.cancel()
-            raise DeadlineExceeded("the cluster did not answer within the time limit of the reading")
+            raise DeadlineExceeded("the cluster did not answer within the time limit for reading the metrics")
         if self._error is not None:
             raise self._error
         return self._results.pop()
@@ -58,7 +58,7 @@ class ClusterWorker:
     def start(self, work: Callable[[Cluster, Deadline], T], timeout_s: float) -> PendingRead[T]:
         """Raises DeadlineExceeded while an earlier read is still running."""
         if self._latest is not None and self._latest.thread.is_alive():
-            raise DeadlineExceeded("an earlier request to the cluster has not ended")
+            raise DeadlineExceeded("the exporter's previous request to the cluster is still running")
         pending = self._latest = PendingRead(lambda deadline: work(self._cluster, deadline), timeout_s)
         pending.thread.start()
         return pending

@@ -69,7 +69,7 @@ def _stopping(
             deadline.renew()
             writer.write_phase(MirrorPhase(), deadline)
             _unstopped_control(target, name, deadline)
-            hint = f"the mirror is active again, but its instances may have exited: start them again; {refused.hint}"
+            hint = f"the mirror is active again, but `logctl mirror run` may have exited: restart it; {refused.hint}"
             raise FailoverRefused(refused.message, hint) from None
         except LogctlError as error:
             error.hint = "; ".join(filter(None, (error.hint, f"the mirror has stopped copying: {_REPEAT}")))
@@ -99,7 +99,10 @@ def _refuse_stale(control: MirrorControl, digest: str) -> None:
     if failover_stage(control) is FailoverStage.COMPLETE:
         raise _overtaken(control.name)
     if held_back_digest(control) != digest:
-        message = f"the settings or ACLs that mirror {control.name} holds back have changed since the preview"
+        message = (
+            f"the source's topic settings or ACLs that mirror {control.name} applies to the target at failover have "
+            "changed since the preview"
+        )
         raise StalePlan(message, _REPEAT)
 
 
@@ -116,7 +119,7 @@ def _wait_for_instances(target: Cluster, name: str, deadline: Deadline) -> None:
 def _stopped_mirror(cluster: Cluster, name: str, deadline: Deadline) -> FoundMirror:
     mirror = read_mirror(cluster, name, deadline)
     if failover_stage(mirror.control) < FailoverStage.STOPPED:
-        raise StalePlan(f"mirror {name} has not been stopped", _REPEAT)
+        raise StalePlan(f"the failover cannot continue: mirror {name} has not been stopped", _REPEAT)
     return mirror
 
 
@@ -142,11 +145,11 @@ def _move_groups(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
         if group in moved:
             outcomes.sentences[resource], outcomes.seen[resource] = _report(found, moved[group], mirror, is_source_lost)
             if group not in planned:
-                cluster.warn_operator(f"not in the preview: {outcomes.sentences[resource]}")
+                cluster.warn_operator(f"{outcomes.sentences[resource]} (the preview did not list this group)")
         elif group in phase.groups:
-            outcomes.sentences[resource] = f"group {group} has been moved already"
+            outcomes.sentences[resource] = f"the offsets of group {group} were already moved to the target cluster"
         elif group in planned and outcomes[resource] is None:
-            reasons = group_exceptions(group, found) or [f"the offsets of group {group} were not found"]
+            reasons = group_exceptions(group, found) or [f"no offsets of group {group} were found to move"]
             outcomes[resource] = OperationFailed("; ".join(reasons), _REPEAT)
         for sentence in group_exceptions(group, found) if group not in planned else ():
             if sentence not in arguments["warned"]:
@@ -173,7 +176,7 @@ def _committed_offsets(
         if seen.items() >= offsets.items():
             moved[group] = offsets
         else:
-            message = f"the target does not show the offsets that were committed for group {group}"
+            message = f"the target cluster does not report the offsets that the failover committed for group {group}"
             failures.setdefault(f"group {group}", OperationFailed(message, _REPEAT))
     return moved
 
@@ -182,7 +185,7 @@ def _report(
     found: Sequence[GroupTranslation], offsets: Mapping[TopicPartition, int], mirror: FoundMirror, is_source_lost: bool
 ) -> tuple[str, dict[str, Any]]:
     """The sentence for the operator, and the state for programs."""
-    sentence = f"moved group {found[0].group} in {counted(len(offsets), 'partition')}"
+    sentence = f"moved the offsets of group {found[0].group} to the target in {counted(len(offsets), 'partition')}"
     state: dict[str, Any] = {"offsets": {partition_label(one): offset for one, offset in sorted(offsets.items())}}
     if not is_source_lost:
         return sentence, state
@@ -198,7 +201,8 @@ def _complete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff()
     while held_back_plans(cluster, definition, deadline):
         if patience.expired:
-            raise OperationFailed(f"mirror {name} has held back settings or ACLs that are not applied yet", _REPEAT)
+            message = f"the target still lacks topic settings or ACLs that mirror {name} deferred until failover"
+            raise OperationFailed(message, _REPEAT)
         backoff.pause(patience)
     write_stage(cluster, name, FailoverStage.COMPLETE, control.phase, deadline)
     outcomes = ExplainedOutcomes([failover_resource(name)])

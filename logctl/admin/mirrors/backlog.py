@@ -100,7 +100,7 @@ def count_backlog(
 
     def check_limits() -> None:
         if limit.expired or reader.size_bytes >= max_bytes:
-            raise Cancelled("the count has reached its limit")
+            raise Cancelled("counting the uncopied records has reached its time or size limit")
 
     reader.on_turn = check_limits
     try:

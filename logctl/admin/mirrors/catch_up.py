@@ -32,10 +32,10 @@ from logctl.mirror.progress import PartitionStop, StopCause
 from logctl.mirror.source_history import SourceHistory
 
 _POLL_S: Final = 0.25
-_WITHOUT_SOURCE: Final = "to give up the records that are not copied, use --source-lost"
+_WITHOUT_SOURCE: Final = "to fail over without the records that are not copied, use --source-lost"
 FOLLOW_HINT: Final = (
     "repeat the failover after the mirror's next check of the source: `logctl mirror run` checks at its start, and "
-    "then every --topic-interval; `logctl mirror status` shows its problems"
+    "then every --topic-interval; `logctl mirror status` shows the mirror's problems"
 )
 _WITHOUT_SCHEMAS: Final = "to fail over without the schemas, run the mirror without --schemas first"
 
@@ -125,7 +125,7 @@ class CatchUp:
             pending = f"a transaction is open in {partition_label(unstable)} on the source"
             hint = "end the transaction; `logctl txn producers --open` on the source shows its producer"
         elif not pending and (groups := groups_in_transactions(self._source, mirror.definition, logs.bounds, deadline)):
-            pending = f"an open transaction on the source has offsets of {named_groups(groups)}"
+            pending = f"an open transaction on the source has pending offsets of {named_groups(groups)}"
             hint = "end the transaction; `logctl txn list` on the source shows it"
         lag = sum(end - start for start, end in spans.values())
         return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), warnings)
@@ -145,15 +145,15 @@ class CatchUp:
                 stop = None if stop and is_running and stop.cause is StopCause.RECORDS_EXPIRED else stop
             stops += [stop] if stop else []
         if stops:
-            reason = f"{counted(len(stops), 'partition')} stopped: {stops[0].problem}"
+            reason = f"copying has stopped in {counted(len(stops), 'partition')}: {stops[0].problem}"
             raise self.refusal(reason, f"{stops[0].advice}; {_WITHOUT_SOURCE}")
 
     def _refuse_other_history(self, positions: Positions, deadline: Deadline) -> None:
         if replaced := self._history.replaced(positions, deadline):
             raise self.refusal(
-                f"{partition_label(min(replaced))} has other records on the source than the mirror read there, as "
-                "after a restore from a backup",
-                "start `logctl mirror run`; `logctl mirror status` then shows how to go on",
+                f"{partition_label(min(replaced))} on the source no longer holds the records that the mirror read "
+                "there, as after a restore from a backup",
+                "start `logctl mirror run`; `logctl mirror status` then shows how to recover",
             )
 
     def _refuse_growth(self, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> None:
@@ -181,7 +181,7 @@ class CatchUp:
         except Cancelled:
             raise
         except LogctlError as error:
-            hint = f"the contexts of --from and --to need a schema.registry.url that answers; {_WITHOUT_SCHEMAS}"
+            hint = f"the contexts of --from and --to need a reachable schema.registry.url; {_WITHOUT_SCHEMAS}"
             raise self.refusal(f"cannot check whether every schema is copied: {error.message}", hint) from error
         for problem in plan.problems:
             raise self.refusal(problem.problem, f"{problem.advice}; {_WITHOUT_SCHEMAS}")
@@ -199,7 +199,7 @@ class CatchUp:
             label = partition_label((target_topic(topic), number))
             if position is not None and position.target_offset:
                 if copy is None or copy.topic_id != position.target_topic_id or copy.end < position.target_offset:
-                    hint = "start `logctl mirror run`; `logctl mirror status` then shows how to go on"
+                    hint = "start `logctl mirror run`; `logctl mirror status` then shows how to recover"
                     raise self.refusal(f"the target has lost records that were copied to {label}", hint)
             elif copy is None:
                 pending = pending or f"{label} does not exist on the target"

@@ -44,7 +44,7 @@ class DeleteMirror(NamedTuple):
             return PlannedMirrorChange(Plan(title, notes=(f"mirror {name} does not exist",)))
         _refuse_running(cluster, name, session.deadline)
         resource = mirror_resource(name)
-        sentence = f"delete the definition, the positions and the offset map of mirror {name}"
+        sentence = f"delete the configuration, the copy progress and the offset translations of mirror {name}"
         step = Step("mirror.delete", sentence, {"mirror": name}, Risk.DESTRUCTIVE, (resource,))
         # An interrupted deletion leaves the control topic, which is deleted last.
         before = {"topics": {topic: found for topic, found in state["topics"].items() if topic == control_topic(name)}}
@@ -60,12 +60,13 @@ def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:
         return error.message
     if stage is FailoverStage.COMPLETE:
         return (
-            f"without the state of mirror {name}, a mirror back to the source cannot start where it ended, and later "
-            "mirrors cannot move a group that is still reading the records which it copied"
+            f"once mirror {name} is deleted, a mirror back to the source cannot start where {name} ended, and later "
+            f"mirrors cannot translate the offsets of a group that is still reading records copied by {name}"
         )
     return (
-        f"mirror {name} has not {'failed over' if stage is FailoverStage.ACTIVE else 'completed its failover'}: its "
-        "groups can no longer be moved, and a new mirror cannot continue the existing copies"
+        f"mirror {name} has not {'failed over' if stage is FailoverStage.ACTIVE else 'completed its failover'}: "
+        "once it is deleted, group offsets can no longer be translated to the target, and a new mirror cannot continue "
+        "the copied topics"
     )
 
 
@@ -91,5 +92,5 @@ def delete_mirror(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dead
             if error is not None and error.kafka_name != "UNKNOWN_TOPIC_OR_PARTITION":
                 raise error
     outcomes = ExplainedOutcomes([mirror_resource(name)])
-    outcomes.sentences[mirror_resource(name)] = f"deleted mirror {name}; its copies and the groups' offsets remain"
+    outcomes.sentences[mirror_resource(name)] = f"deleted mirror {name}; copied topics and group offsets remain"
     return outcomes

@@ -32,36 +32,38 @@ _SHOWN: Final = 20
 
 
 class DryRunTopic(TypedDict):
-    topic: Annotated[str, "the name on the source"]
+    topic: Annotated[str, "the topic's name on the source cluster"]
     target_topic: str
-    action: Annotated[str, "create, change, keep, stop or skip"]
+    action: Annotated[str, "what the mirror would do with the topic: create, change, keep, stop or skip"]
     partitions: int | None
-    replication_factor: Annotated[int | None, "on the target"]
-    records: Annotated[int | None, "source offsets to copy; markers, aborted and compacted records make it too high"]
-    size_bytes: Annotated[int | None, "an estimate from the size of the source's logs"]
-    settings: Annotated[dict[str, str], "settings that would be set now"]
-    held_back: Annotated[dict[str, str], "settings that would be set at failover"]
-    left_out: Annotated[dict[str, str], "settings of the source that would not follow, with the reason"]
-    reason: Annotated[str | None, "why the topic would stop or be skipped"]
+    replication_factor: Annotated[int | None, "the topic's replication factor on the target cluster"]
+    records: Annotated[
+        int | None, "upper limit of the records to copy: transaction markers, aborted and compacted records count too"
+    ]
+    size_bytes: Annotated[int | None, "bytes to copy, estimated from the size of the source's logs"]
+    settings: Annotated[dict[str, str], "topic settings that would be set on the target now"]
+    held_back: Annotated[dict[str, str], "topic settings that would be set on the target only at failover"]
+    left_out: Annotated[dict[str, str], "the source topic's settings that would not be copied, with the reasons"]
+    reason: Annotated[str | None, "why the mirror would stop copying the topic, or skip it"]
 
 
 class DryRunAcls(TypedDict):
     add: list[str]
     delete: list[str]
-    held_back: Annotated[list[str], "added at failover"]
-    other_resources: Annotated[int, "ACLs of the source that are not about topics or groups, and are not copied"]
+    held_back: Annotated[list[str], "ACLs that would be added on the target only at failover"]
+    other_resources: Annotated[int, "number of source ACLs that are not copied: they concern no topic or group"]
 
 
 class DryRunSchemas(TypedDict):
     subjects: int
-    add: Annotated[list[str], "SUBJECT:VERSION on the target"]
+    add: Annotated[list[str], "the schema versions that would be added on the target, as SUBJECT:VERSION"]
 
 
 class DryRunFacts(TypedDict):
     mirror: str
     reverses: Annotated[str | None, "the failed-over mirror whose topics this mirror would copy back"]
-    groups: Annotated[list[str], "groups with offsets in the topics"]
-    active_groups: Annotated[list[str], "those with members on the target, which would not be moved"]
+    groups: Annotated[list[str], "the groups with committed offsets in the selected topics"]
+    active_groups: Annotated[list[str], "groups whose offsets would not be copied: they have members on the target"]
     acls: DryRunAcls | None
     schemas: DryRunSchemas | None
 
@@ -105,8 +107,9 @@ def dry_run(source: Cluster, target: Cluster, definition: MirrorDefinition, dead
     _add_amounts(source, plan, positions, rows, failures, deadline)
     for topic in plan.topics.values():
         if topic.has_other_records:
-            rows[topic.source]["reason"] = problem = f"topic {topic.target} on the target has other records"
-            hint = "those partitions would stop until `logctl mirror resume`; delete the topic there, or use --prefix"
+            problem = f"topic {topic.target} on the target has records that the mirror did not write"
+            rows[topic.source]["reason"] = problem
+            hint = "copying would stop until `logctl mirror resume`; delete the topic on the target, or use --prefix"
             failures[f"topic {topic.source}"] = OperationFailed(problem, hint)
     deadline.renew()
     groups, active = _groups(source, target, plan, failures, deadline)
@@ -118,7 +121,7 @@ def dry_run(source: Cluster, target: Cluster, definition: MirrorDefinition, dead
         acls=_acls(source, target, plan, control, failures, deadline) if definition.copies_acls else None,
         schemas=_schemas(source, target, plan, failures, deadline) if definition.copies_schemas else None,
     )
-    return DRY_RUN.view(list(rows.values()), failures, **facts)._replace(empty="no topic of the source is selected")
+    return DRY_RUN.view(list(rows.values()), failures, **facts)._replace(empty="no source topic is selected to copy")
 
 
 def _row(plan: TopicsPlan, name: str) -> DryRunTopic:
@@ -241,17 +244,19 @@ def dry_run_lines(view: View) -> Iterator[str]:
     yield from _shared_lines(rows, "not set", lambda row: [f"{n}, {reason}" for n, reason in row["left_out"].items()])
     yield f"groups: {listed(facts['groups'], _SHOWN) or 'none'}"
     if facts["active_groups"]:
-        yield f"groups that have members on the target, and are not moved: {listed(facts['active_groups'], _SHOWN)}"
+        active = listed(facts["active_groups"], _SHOWN)
+        yield f"groups whose offsets are not copied, because they have members on the target: {active}"
     if acls := facts["acls"]:
         for label, key in (("add ACL", "add"), ("delete ACL", "delete"), ("add ACL at failover", "held_back")):
             yield from (f"{label}: {text}" for text in acls[key])
-        yield f"ACLs: {len(acls['add'])} to add, {len(acls['delete'])} to delete, {len(acls['held_back'])} at failover"
+        deferred = f"{len(acls['held_back'])} to add at failover"
+        yield f"ACLs: {len(acls['add'])} to add, {len(acls['delete'])} to delete, {deferred}"
         if acls["other_resources"]:
-            yield f"not copied: {counted(acls['other_resources'], 'ACL')} on other resources than topics and groups"
+            yield f"not copied: {counted(acls['other_resources'], 'ACL')} on resources other than topics and groups"
     if schemas := facts["schemas"]:
         yield f"schemas: {counted(schemas['subjects'], 'subject')}; to add: {listed(schemas['add'], _SHOWN) or 'none'}"
     if facts["reverses"]:
-        yield f"this is the way back: copying starts where mirror {facts['reverses']} ended"
+        yield f"this mirror copies back the topics of mirror {facts['reverses']}, starting where that mirror ended"
     yield _total([row for row in rows if row["action"] not in ("skip", "stop")], facts["mirror"])
 
 

@@ -88,9 +88,9 @@ class FailOverMirror(NamedTuple):
     def _stop_step(self, arguments: Mapping[str, Any]) -> Step:
         name = arguments["mirror"]
         if arguments["source_lost"]:
-            sentence = f"stop mirror {name} for good, and give up the records that are not copied"
+            sentence = f"stop mirror {name} permanently, and give up the records that it has not copied"
             return Step("mirror.stop", sentence, arguments, Risk.DESTRUCTIVE)
-        sentence = f"wait until mirror {name} has copied every record, and stop it for good"
+        sentence = f"wait until mirror {name} has copied every record, then stop the mirror permanently"
         quiet_s = parse_duration_s(self.quiet_period or _QUIET_PERIOD)
         return Step("mirror.stop", sentence, {**arguments, "quiet_s": quiet_s}, Risk.DISRUPTIVE)
 
@@ -123,7 +123,7 @@ def refuse_groups(name: str, groups: GroupsPlan, *, is_copied: bool = True) -> N
 
 
 def _joined(title: str, plans: Sequence[Plan]) -> Plan:
-    """No step can be undone: without its held-back settings and ACLs, a failed-over target would be unusable."""
+    """No step can be undone: without its deferred settings and ACLs, a failed-over target would be unusable."""
     return Plan(
         title,
         tuple(change for plan in plans for change in plan.changes),

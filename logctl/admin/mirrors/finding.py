@@ -32,7 +32,7 @@ class UndefinedMirror(OperationFailed):
 
     def __init__(self, name: str) -> None:
         super().__init__(
-            f"mirror {name} has no definition: its first start is under way, or has failed",
+            f"mirror {name} has no stored configuration: its first start is under way, or has failed",
             f"start the mirror with `logctl mirror run`, or remove its topics with `logctl mirror delete {name}`",
         )
 
@@ -59,7 +59,7 @@ def mirror_name(session: Session, name: str | None) -> str:
     if not names:
         raise OperationFailed(
             "no mirror copies to this cluster" if name is None else f"mirror {name} does not exist on this cluster",
-            "a mirror's state is on its target: name that cluster with --to",
+            "a mirror's state is on its target cluster: name the target with --to",
         )
     if name is None and len(names) > 1:
         raise UsageError(f"several mirrors copy to this cluster: {listed(names, 10)}", "name one mirror")
@@ -128,7 +128,7 @@ def reachable_source(session: Session, mirror: FoundMirror, source: str | None) 
         reason = f"{error.message}; name a context for the source with --from"
     except (DeadlineExceeded, Unreachable) as error:
         reason = error.message
-    session.front_end.warn(f"the figures of mirror {mirror.name} are those of its last report: {reason}")
+    session.front_end.warn(f"the figures of mirror {mirror.name} come from its last status report: {reason}")
     return None
 
 

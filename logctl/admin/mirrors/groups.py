@@ -112,7 +112,7 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
         f"group {group} has members on the source, so it may read records on both clusters" if is_active else "",
         foreign and f"group {group} is not moved in {foreign}: the target has offsets that the mirror did not write",
         missing and f"group {group} is not moved in {missing}: its offsets there cannot be translated",
-        early and f"group {group} may read records again or miss records in {early}: its offsets are too old to map",
+        early and f"group {group} may repeat or miss records in {early}: its offsets are too old to translate exactly",
     ]
     return [sentence for sentence in sentences if sentence]
 
@@ -127,13 +127,13 @@ class GroupLoss(NamedTuple):
     never_read: int | None
 
     def sentence(self) -> str:
-        parts = [f"its offsets were read {duration_text(max(0, now_ms() - self.read_ms))} ago"]
-        again = f"up to {counted(self.read_again, 'record')} may be read again"
-        parts.append(again if self.read_again else "no record is read again")
+        parts = [f"its offsets were last read from the source {duration_text(max(0, now_ms() - self.read_ms))} ago"]
+        again = f"the group may consume up to {counted(self.read_again, 'record')} again"
+        parts.append(again if self.read_again else "the group consumes no record twice")
         if self.not_copied is None or self.never_read is None:
             parts.append("the number of lost records is unknown")
         elif self.not_copied:
-            parts.append(f"up to {counted(self.not_copied, 'record')} lost, {self.never_read:,} of them unread")
+            parts.append(f"up to {counted(self.not_copied, 'record')} lost, {self.never_read:,} of them unconsumed")
         else:
             parts.append("no record is known to be lost")
         return "; ".join(parts)

@@ -67,7 +67,7 @@ def not_followed(
     plan = plan_topics(source, target, definition, deadline, control)
     for stop in plan.stops.values():
         if stop.cause is StopCause.NOT_AUTHORIZED:
-            hint = "the user of a failover needs DescribeConfigs on the mirrored topics of both clusters"
+            hint = "the user who runs the failover needs DescribeConfigs on the mirrored topics of both clusters"
             raise AccessDenied(f"cannot compare the settings of the mirrored topics: {stop.problem}", hint)
     topics = [
         name
@@ -79,7 +79,7 @@ def not_followed(
     if definition.copies_acls:
         acls = plan_acls(source, target, plan, control, deadline, as_last_narrowed=True)
         changed += [f"the ACLs ({listed(map(_rule, acls.outdated))})"] if acls.outdated else []
-    return f"the mirror has not followed the latest changes of {' and '.join(changed)}" if changed else ""
+    return f"the mirror has not copied the latest changes of {' and '.join(changed)}" if changed else ""
 
 
 def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, deadline: Deadline) -> list[str]:
@@ -91,20 +91,22 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
     if denied := sorted(filter(denies_writes, failover_acls(control))):
         warnings.append(
             f"the target gets these ACLs of the source, which keep producers from writing: {_named(denied)}; "
-            "remove those that only froze the source with `logctl acl revoke` on the target after the failover"
+            "if an ACL only served to stop writes to the source, remove it on the target with `logctl acl revoke` "
+            "after the failover"
         )
     if narrowed := narrowed_acls(control):
         patterns = [f"{_rule(acl)} (would cover {topic})" for acl, topic in sorted(narrowed.items())]
         warnings.append(
-            "these ACLs are copied for the mirrored topics only, because the target has other topics that match: "
-            f"{listed(patterns, _MAX_NAMED_ACLS)}; if later topics need them, use `logctl acl grant` on the target"
+            "these ACLs are copied for the mirrored topics only, because their patterns also match other topics on the "
+            f"target: {listed(patterns, _MAX_NAMED_ACLS)}; if topics created later need these ACLs, use "
+            "`logctl acl grant` on the target"
         )
     if source is not None and definition.reverses is not None:
         topics = plan_topics(source, target, definition, deadline, control)
         if surplus := surplus_acls(source, target, topics, control, deadline):
             warnings.append(
                 f"the target grants rights that the source does not: {_named(surplus)}; "
-                "remove those that were revoked since the last failover with `logctl acl revoke` on the target"
+                "if a right was revoked since the last failover, remove it on the target with `logctl acl revoke`"
             )
     return warnings
 
@@ -134,7 +136,8 @@ def _settings_plans(target: Cluster, definition: MirrorDefinition, deadline: Dea
 
 def _settings_sentence(plan: Plan) -> str:
     topics = [change.resource.name for change in plan.changes]
-    return f"apply the held-back settings of {'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
+    named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
+    return f"apply the source's settings that were deferred until failover to target {named}"
 
 
 def _acl_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:

@@ -12,76 +12,95 @@ from logctl.admin.listings.units import count_text
 
 class ListedMirror(TypedDict):
     name: str
-    source: Annotated[str | None, "the context or the addresses that `mirror run` was given"]
+    source: Annotated[str | None, "the source cluster, as the context or addresses given to `mirror run`"]
     source_cluster_id: str | None
     state: Annotated[
         str,
-        "running, waiting (a cluster is unreachable), unassigned (no instance runs) or failed-over; without figures: "
-        "undefined (the first start is incomplete) or unreadable",
+        "the mirror's state: running, waiting (a cluster is unreachable), unassigned (no instance runs), failed-over, "
+        "undefined (the first start is incomplete) or unreadable (the state topics cannot be read)",
     ]
     instances: int | None
     topics: int | None
     partitions: int | None
-    stopped: Annotated[int | None, "partitions that are not being copied because of a fault"]
-    lag: Annotated[int | None, "source offsets that are not copied, markers included; null unless it is running"]
-    behind_ms: Annotated[int | None, "the age of the oldest record that is not copied; null unless it is running"]
+    stopped: Annotated[int | None, "number of partitions that are not being copied because of a fault"]
+    lag: Annotated[
+        int | None, "number of source offsets not yet copied, transaction markers included; null unless the mirror runs"
+    ]
+    behind_ms: Annotated[int | None, "age of the oldest record not yet copied; null unless the mirror runs"]
     records_per_s: float | None
     bytes_per_s: float | None
-    reported_ms: Annotated[int | None, "when an instance last reported"]
+    reported_ms: Annotated[int | None, "when an instance of the mirror last reported its status"]
     failed_over_ms: int | None
     reverses: Annotated[str | None, "the failed-over mirror whose topics this mirror copies back"]
-    problems: Annotated[list[str], "unreachable clusters, and problems of topics, groups, ACLs and schemas"]
+    problems: Annotated[list[str], "the mirror's problems with unreachable clusters, topics, groups, ACLs and schemas"]
 
 
 class ListedMirrorTopic(TypedDict):
-    name: Annotated[str, "the topic, or TOPIC-PARTITION"]
+    name: Annotated[str, "the source topic's name, or TOPIC-PARTITION in the row of a partition"]
     mirror: str
-    topic: Annotated[str, "the name on the source"]
+    topic: Annotated[str, "the topic's name on the source cluster"]
     target_topic: str
-    partition: Annotated[int | None, "null in the row of a whole topic"]
-    partitions: Annotated[int, "the partitions that the row covers"]
-    stopped: Annotated[int, "those of them that have stopped"]
-    state: Annotated[str, "current, behind, stopped, waiting, unassigned (no instance runs), failed-over or unknown"]
-    source_offset: Annotated[int | None, "the next offset to copy; of a partition only"]
-    source_end: Annotated[int | None, "of a partition only"]
-    target_offset: Annotated[int | None, "the offset after the last copied record; of a partition only"]
-    lag: Annotated[int | None, "source offsets that are not copied, markers and aborted records included"]
-    behind: Annotated[int | None, "records that exist only on the source: a failover without the source loses them"]
-    is_exact: Annotated[bool, "false if `behind` is an upper limit, or is taken from the last report"]
-    behind_ms: Annotated[int | None, "the age of the oldest record that is not copied"]
-    age_ms: Annotated[int | None, "the age of the source's figures; 0 if they were read for this listing"]
-    skipped: Annotated[int, "source offsets that were given up with `mirror resume`"]
-    cause: Annotated[str | None, "why a partition has stopped, as a code such as records_expired"]
+    partition: Annotated[int | None, "the partition number; null in the row of a whole topic"]
+    partitions: Annotated[int, "the topic's number of mirrored partitions; 1 in the row of a partition"]
+    stopped: Annotated[int, "number of the row's partitions that the mirror has stopped copying"]
+    state: Annotated[
+        str,
+        "the copy's state: current, behind, stopped, waiting, unassigned (no instance runs), failed-over or unknown",
+    ]
+    source_offset: Annotated[int | None, "the next source offset to copy; null in the row of a whole topic"]
+    source_end: Annotated[int | None, "the source partition's end offset; null in the row of a whole topic"]
+    target_offset: Annotated[
+        int | None, "the target offset after the last copied record; null in the row of a whole topic"
+    ]
+    lag: Annotated[
+        int | None, "number of source offsets not yet copied, transaction markers and aborted records included"
+    ]
+    behind: Annotated[int | None, "number of records not yet copied, which would be lost if the source failed now"]
+    is_exact: Annotated[
+        bool, "false if the count of uncopied records is an upper limit, or from the mirror's last status report"
+    ]
+    behind_ms: Annotated[int | None, "age of the oldest source record not yet copied to the target"]
+    age_ms: Annotated[int | None, "time since the source's end offsets were read to compute the lag; 0: just now"]
+    skipped: Annotated[int, "number of source offsets that `mirror resume` skipped without copying"]
+    cause: Annotated[str | None, "why copying a partition has stopped, as a code such as records_expired"]
     problem: str | None
-    advice: Annotated[str | None, "what to do about the problem"]
+    advice: Annotated[str | None, "what to do about a partition that the mirror has stopped copying"]
 
 
 class ListedMirrorGroup(TypedDict):
-    name: Annotated[str, "the group"]
+    name: Annotated[str, "the consumer group's name"]
     mirror: str
-    topic: Annotated[str, "the name on the source"]
+    topic: Annotated[str, "the topic's name on the source cluster"]
     target_topic: str
     partition: int
     source_offset: Annotated[int, "the group's committed offset on the source"]
-    read_ms: Annotated[int | None, "when that offset was read"]
-    translated_offset: Annotated[int | None, "the offset of the same record on the target"]
-    accuracy: Annotated[str | None, "exact, ahead (of the copy) or before_map (older than the oldest copied record)"]
+    read_ms: Annotated[int | None, "when the group's committed offset was read from the source cluster"]
+    translated_offset: Annotated[int | None, "the target offset that corresponds to the group's offset on the source"]
+    accuracy: Annotated[
+        str | None,
+        "accuracy of translating the group's source offset to the target: exact, ahead (the offset is beyond the "
+        "copied records) or before_map (the offset is too old to translate exactly)",
+    ]
     target_offset: Annotated[int | None, "the group's committed offset on the target"]
     source_state: str | None
     target_state: str | None
-    verdict: Annotated[str, "in_sync, inexact, move (due), active_on_target, foreign_offset or not_translated"]
+    verdict: Annotated[
+        str,
+        "status of the group's offset on the target: in_sync, inexact, move (still to be committed), active_on_target "
+        "(the group has members there), foreign_offset (not written by the mirror) or not_translated",
+    ]
 
 
 class TranslatedOffset(TypedDict):
-    name: Annotated[str, "TOPIC-PARTITION"]
+    name: Annotated[str, "the source partition, as TOPIC-PARTITION"]
     mirror: str
-    topic: Annotated[str, "the name on the source"]
+    topic: Annotated[str, "the topic's name on the source cluster"]
     partition: int
     source_offset: int
     target_topic: str
-    target_offset: Annotated[int | None, "the offset of the first copied record at or after the source offset"]
+    target_offset: Annotated[int | None, "the target offset of the first copied record at or after the source offset"]
     is_exact: bool
-    problem: Annotated[str | None, "why the translation is not exact"]
+    problem: Annotated[str | None, "why the source offset has no exact equivalent on the target"]
 
 
 def behind_text(item: Mapping[str, Any]) -> str:

@@ -82,7 +82,7 @@ def read_bounds(
             if (name, partition.number) not in bounds:
                 label = partition_label((name, partition.number))
                 error = offsets.failures.get(label) or offsets.failures.get(f"broker {partition.leader}")
-                failures.setdefault(name, error or OperationFailed(f"the offsets of {label} could not be read"))
+                failures.setdefault(name, error or OperationFailed(f"cannot read the offsets of partition {label}"))
     return bounds, failures
 
 
@@ -135,7 +135,7 @@ def read_lost_copies(
 
 
 def _resume_advice(topic: str) -> str:
-    return f"start `logctl mirror run`, and then accept the stop with `logctl mirror resume {topic}`"
+    return f"start `logctl mirror run`, and then continue copying with `logctl mirror resume {topic}`"
 
 
 def source_fault(partition: TopicPartition, position: CopyPosition | None, bounds: LogBounds) -> PartitionStop | None:

@@ -26,11 +26,11 @@ from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 from logctl.mirror.topic_records import stored_topics
 
 _EFFECTS: Final = {
-    StopCause.TOMBSTONES_EXPIRED: "the copy may keep keys that were deleted on the source",
-    StopCause.SOURCE_RECREATED: "the records of the new topic follow those of the deleted topic in the copy",
-    StopCause.SOURCE_TRUNCATED: "the copy keeps the records that the source has lost",
-    StopCause.TARGET_RECREATED: "records that only the deleted copy had are lost",
-    StopCause.FOREIGN_RECORDS: "the copy keeps the other records, among the copied records",
+    StopCause.TOMBSTONES_EXPIRED: "the target topic may keep record keys that were deleted on the source",
+    StopCause.SOURCE_RECREATED: "the target keeps the deleted topic's records, followed by the new topic's records",
+    StopCause.SOURCE_TRUNCATED: "the target topic keeps the records that the source has lost",
+    StopCause.TARGET_RECREATED: "records that existed only in the deleted target topic are lost",
+    StopCause.FOREIGN_RECORDS: "records that the mirror did not write stay in the target topic",
 }
 
 
@@ -44,7 +44,7 @@ class ResumeMirror(NamedTuple):
     def resolve(self, session: Session) -> PlannedMirrorChange:
         mirror = find_mirror(session, self.mirror)
         if mirror.control.phase.is_failed_over:
-            raise OperationFailed(f"mirror {mirror.name} has failed over, and copies nothing any more")
+            raise OperationFailed(f"mirror {mirror.name} has failed over, so copying cannot be resumed")
         positions = read_positions(session.cluster, mirror.name, session.deadline)
         stops, notes = self._chosen_stops(mirror, {*positions, *mirror.control.partitions})
         title = f"resume {counted(len(stops), 'partition')} of mirror {mirror.name}"
@@ -74,16 +74,17 @@ class ResumeMirror(NamedTuple):
             repairs = [(one, stop) for one, stop in found.items() if stop.resumed is None]
             if repairs and (numbers is not None or len(repairs) == len(found)):
                 partition, stop = repairs[0]
-                raise OperationFailed(f"{partition_label(partition)} cannot be resumed: {stop.problem}", stop.advice)
+                message = f"copying {partition_label(partition)} cannot be resumed: {stop.problem}"
+                raise OperationFailed(message, stop.advice)
             for partition, stop in found.items():
                 if stop.resumed is None:
-                    notes.append(f"{partition_label(partition)} stays stopped: {stop.problem}")
+                    notes.append(f"copying {partition_label(partition)} stays stopped: {stop.problem}")
                 elif is_accepted(control, partition, stop):
-                    notes.append(f"the stop of {partition_label(partition)} has been accepted already")
+                    notes.append(f"partition {partition_label(partition)} has been resumed already")
                 else:
                     stops[partition] = stop
             if not found:
-                notes.append(f"no {'named ' if numbers else ''}partition of topic {topic} has stopped")
+                notes.append(f"copying has not stopped for any {'named ' if numbers else ''}partition of topic {topic}")
         return stops, tuple(notes)
 
 
@@ -112,7 +113,7 @@ def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPos
     start = "the source's first record" if is_anew else f"source offset {stop.resumed.source_offset}"
     effects = [f"copying continues at {start}"]
     if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
-        effects.append(f"the records of {counted(skipped, 'source offset')} are never copied")
+        effects.append(f"{counted(skipped, 'source offset')} will be skipped and never copied")
     effects += [_EFFECTS[stop.cause]] if stop.cause in _EFFECTS else []
     return [f"{partition_label(partition)}: {stop.problem}", f"  {'; '.join(effects)}"]
 
@@ -127,12 +128,12 @@ def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, Partiti
     stored, lines = stored_topics(control), []
     for topic, topic_id in new_ids.items():
         recreated = stored[topic].recreated if topic in stored else None
-        line = f"{topic}: once all partitions are resumed, the copy takes the new topic's settings"
+        line = f"{topic}: once all partitions are resumed, the target gets the recreated source topic's settings"
         if recreated is None or recreated.topic_id != topic_id:
-            line += "; the mirror has not read these settings yet, and they may delete the earlier topic's records"
+            line += "; the mirror has not read these settings yet, and they may delete the old topic's copied records"
         elif recreated.deleting:
             settings = ", ".join(f"{name}={value}" for name, value in recreated.deleting.items())
-            line += f"; with {settings} the target will delete records of the earlier topic"
+            line += f"; with {settings} the target will delete records copied from the old topic"
         lines.append(line)
     return lines
 
@@ -158,10 +159,10 @@ def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
         if stop is None:
             outcomes.sentences[resource] = f"mirror {name} is copying {label} again"
         elif partition not in waiting:
-            outcomes[resource] = OperationFailed(f"{label} has stopped again: {stop.problem}", stop.advice)
+            outcomes[resource] = OperationFailed(f"copying {label} has stopped again: {stop.problem}", stop.advice)
         elif is_running:
-            message = f"the stop of {label} is accepted, but the mirror has not continued {deadline.limit}"
+            message = f"partition {label} is resumed, but the mirror has not continued copying {deadline.limit}"
             outcomes[resource] = DeadlineExceeded(message, "check with `logctl mirror status`")
         else:
-            outcomes.sentences[resource] = f"accepted the stop of {label}; the next `logctl mirror run` continues"
+            outcomes.sentences[resource] = f"resumed {label}; copying continues with the next `logctl mirror run`"
     return outcomes

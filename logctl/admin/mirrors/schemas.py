@@ -29,8 +29,8 @@ _RECHECK_S: Final = 300.0
 """Between comparisons of a subject whose versions have not changed on the source."""
 _DEFAULT_LEVEL: Final = "BACKWARD"
 _CONFLICT_ADVICE: Final = (
-    "records with these ids cannot be decoded correctly on the target; use an empty registry there, or delete the "
-    "conflicting versions permanently with `logctl schema delete`"
+    "records with these schema ids cannot be decoded correctly on the target; use an empty registry there, or delete "
+    "the conflicting versions permanently with `logctl schema delete`"
 )
 
 
@@ -58,7 +58,7 @@ def mirror_registries(
             registries.append(registry_of(cluster, deadline))
         except UsageError as error:
             hint = f"set schema.registry.url in the context of the {side}, or run the mirror without --schemas"
-            raise UsageError(f"--schemas needs the registry of the {side}: {error.message}", hint) from None
+            raise UsageError(f"--schemas needs the schema registry of the {side}: {error.message}", hint) from None
     if shared := set(registries[0].service.urls) & set(registries[1].service.urls):
         raise UsageError(
             f"source and target have the same schema registry, {min(shared)}",
@@ -225,7 +225,10 @@ class _SchemaWriter:
         with import_mode(registry, name, None if gap.settings[MODE] == IMPORT else gap.settings[MODE]):
             for entry in entries:
                 if (given := registry.import_version(entry)) != entry.id:
-                    raise OperationFailed(f"the target gave version {entry.version} the id {given}, not {entry.id}")
+                    raise OperationFailed(
+                        f"the target registry assigned schema id {given} to version {entry.version}, instead of the "
+                        f"source's id {entry.id}"
+                    )
                 if entry.version in gap.subject.deleted and (name, entry.version) not in self._referenced:
                     registry.delete(name, entry.version)
                     registry.set_mode(name, IMPORT, force=True)  # the mode goes with the last live version

@@ -88,7 +88,10 @@ class _MirrorFigures:
         session, known = self._session, known_partitions(self.mirror, self._positions)
         logs = read_source_logs(source, session.cluster, self.mirror.definition, known, session.deadline)
         if logs.is_reversed and self.state == "failed-over":
-            session.front_end.note(f"mirror {self.mirror.name} has been reversed; its figures are from its failover")
+            session.front_end.note(
+                f"the figures of mirror {self.mirror.name} date from its failover: a later mirror has reversed the "
+                "direction of copying"
+            )
             return
         self._logs, self._positions = logs, {**logs.first_positions, **self._positions}
         self.failures = {topic: error for topic, error in logs.failures.items() if matches(topic, self._patterns)}
@@ -222,7 +225,7 @@ def mirror_problems(control: MirrorControl) -> list[str]:
     if stage is not FailoverStage.ACTIVE:
         incomplete = f"the failover is incomplete: repeat `logctl mirror failover {control.name}`"
         return [] if stage is FailoverStage.COMPLETE else [incomplete]
-    problems = [f"the {status.away} does not answer" for status in running if status.away]
+    problems = [f"the {status.away} cluster does not answer" for status in running if status.away]
     problems += ["; ".join(filter(None, (one.problem, one.advice))) for one in _reported_problems(control)]
     return list(dict.fromkeys(problems))
 
@@ -313,7 +316,7 @@ def mirror_status(
         for line in _notes(figures, rows):
             session.front_end.note(line)
     if patterns and not items and not errors:
-        raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", "give names as they are on the source")
+        raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", "use the source's topic names")
     view = MIRROR_STATUS.view(items, errors)
     empty = "no topic is mirrored" if names else "no mirror copies to this cluster; name a mirror's target with --to"
     has_failed |= any(item["stopped"] for item in items)
@@ -329,15 +332,16 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
     present = [row for row in _with_source(rows) if row["topic"] not in figures.deleted_topics]
     loss = f"; {_loss(_summed(present), failed_over_ms is not None)}" if present else ""
     if loss and any(row["cause"] == StopCause.RECORDS_LEFT_OUT.value for row in rows):
-        loss += ", besides the records that were left out"
+        loss += ", not counting uncopied records before the offsets at which this mirror started"
     notes = [f"mirror {name} {state}{loss}"]
     notes += [f"mirror {name}: {problem}" for problem in mirror_problems(figures.mirror.control)]
     stopped = [row for row in _by_topic(rows) if row["stopped"]]
     for row in stopped[:_MAX_NOTED_STOPS]:
-        notes.append(f"{counted(row['stopped'], 'partition')} of topic {row['topic']} stopped: {row['problem']}")
+        partitions = counted(row["stopped"], "partition")
+        notes.append(f"copying has stopped for {partitions} of topic {row['topic']}: {row['problem']}")
         notes.append(f"  hint: {row['advice']}")
     if len(stopped) > _MAX_NOTED_STOPS:
-        notes.append(f"{counted(len(stopped), 'topic')} have stopped partitions: -o wide shows each problem")
+        notes.append(f"copying has stopped in {counted(len(stopped), 'topic')}: -o wide shows each problem")
     return notes
 
 
@@ -356,7 +360,7 @@ def _loss(total: ListedMirrorTopic, is_failed_over: bool) -> str:
     records = f"{'at most ' if total['behind'] and not total['is_exact'] else ''}{counted(total['behind'], 'record')}"
     if not total["is_exact"] and total["age_ms"]:
         age = duration_text(total["age_ms"])
-        return f"not copied at the last report, {age} ago: {records}; later records are unknown"
+        return f"not copied at the mirror's last status report, {age} ago: {records}; newer records are not counted"
     if is_failed_over:
         return f"only on the source: {records}"
     return f"a failover without the source would lose {records} now"

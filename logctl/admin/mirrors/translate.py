@@ -33,7 +33,7 @@ def _parse(word: str) -> tuple[TopicPartition, int]:
     match = _OFFSET.fullmatch(word)
     if match is None or int(match[3]) >= 1 << 63:
         hint = "write TOPIC:PARTITION=OFFSET, as in orders:0=1500"
-        raise UsageError(f"{word!r} is not an offset of a partition", hint)
+        raise UsageError(f"{word!r} does not name a partition and an offset", hint)
     return (match[1], int(match[2])), int(match[3])
 
 
@@ -47,14 +47,18 @@ def _translated(
     topic, number = partition
     translation, problem = translator.translate(partition, offset), None
     if translation is None:
-        problem = "the mirror has no position in this partition"
+        problem = "the mirror has not started copying this partition"
         problem = or_near(problem, [topic], {name for name, _ in positions})
     elif translation.accuracy is Accuracy.AHEAD:
-        problem = f"the copy ends at source offset {positions[partition].source_offset}; this is the end of the copy"
+        problem = f"not copied yet: the mirror has only reached source offset {positions[partition].source_offset}"
     elif translation.accuracy is Accuracy.BEFORE_MAP and mirror.definition.reverses:
-        problem = f"the offset precedes this mirror, which starts at the end of mirror {mirror.definition.reverses}"
+        earlier = mirror.definition.reverses
+        problem = f"the offset is before this mirror's start offset, which is where mirror {earlier} ended"
     elif translation.accuracy is Accuracy.BEFORE_MAP:
-        problem = "the offset precedes the offset map; no copied record is missed from the target offset on"
+        problem = (
+            "the source offset is too old to translate exactly; a consumer that starts at the target offset shown may "
+            "repeat records, but skips none that were copied"
+        )
     return {
         "name": f"{topic}-{number}",
         "mirror": mirror.name,

@@ -149,7 +149,7 @@ class _MirrorVerifier:
         if copy is None:
             row = self._row(partition, ComparisonCounts(), end - first)
             if end > first and row["verdict"] == "equal":
-                row["verdict"], row["problem"] = "incomplete", "no record has been copied"
+                row["verdict"], row["problem"] = "incomplete", "no record has been copied to the target"
             return row
         target.check(number, copy.position.target_topic_id)
 
@@ -207,7 +207,7 @@ class _MirrorVerifier:
         if (found := counts.first_difference) is not None:
             row["verdict"], row["problem"] = "differs", found.sentence
             if skipped and found.kind == "missing":  # the map does not show which offsets were given up
-                row["problem"] = f"{found.sentence}; {counted(skipped, 'offset')} given up with `mirror resume`"
+                row["problem"] = f"{found.sentence}; {counted(skipped, 'offset')} skipped by `mirror resume`"
             row["first_difference"] = {
                 "kind": found.kind,
                 "partition": place[1],
@@ -216,7 +216,7 @@ class _MirrorVerifier:
                 "fields": list(found.fields),
             }
         elif status is not None and status.stop is not None:
-            row["verdict"], row["problem"] = "incomplete", f"the copy has stopped: {status.stop.problem}"
+            row["verdict"], row["problem"] = "incomplete", f"copying has stopped: {status.stop.problem}"
         elif not_compared(row) or skipped:
             row["verdict"], row["problem"] = "partly-compared", _reasons(row)
         return row
@@ -224,10 +224,10 @@ class _MirrorVerifier:
 
 def _reasons(row: VerifiedCopy) -> str:
     reasons = [
-        (row["expired"], "record", "removed on one side by retention"),
-        (row["compacted"], "record", "removed on one side by compaction"),
-        (row["unmapped"], "record", "older than the offset map"),
-        (row["skipped"], "offset", "given up with `mirror resume`"),
+        (row["expired"], "record", "removed by retention on only one cluster"),
+        (row["compacted"], "record", "removed by compaction on only one cluster"),
+        (row["unmapped"], "record", "too old for the mirror to match source and target offsets"),
+        (row["skipped"], "offset", "skipped by `mirror resume`"),
     ]
     return "; ".join(f"{counted(number, noun)} {reason}" for number, noun, reason in reasons if number)
 

@@ -20,11 +20,11 @@ _SENTENCES: Final[dict[DifferenceKind, str]] = {
     "missing": "the record at source offset {source} is missing on the target",
     "extra": "the record at target offset {target} is not on the source",
     "doubled": "the record at target offset {target} repeats the record at target offset {other}",
-    "changed": "source offset {source} and its copy at target offset {target} differ in {fields}",
-    "reordered": "the record at source offset {source} is out of order, at target offset {other}",
-    "offset_map": "the offset map is wrong at source offset {source} and target offset {target}",
+    "changed": "the record at source offset {source} and its copy at target offset {target} differ in {fields}",
+    "reordered": "the record at source offset {source} was copied out of order, to target offset {other}",
+    "offset_map": "the mirror's offset translation is wrong at source offset {source} and target offset {target}",
     "key_missing": "the target lacks the newest record of a key (source offset {source}, target offset {target})",
-    "key_extra": "only the target still has a key (source offset {source}, target offset {target})",
+    "key_extra": "a record key remains only on the target (source offset {source}, target offset {target})",
 }
 
 

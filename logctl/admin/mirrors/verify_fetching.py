@@ -79,7 +79,7 @@ class _LogFetcher(Consumer):
                     flight.deadline.renew()
         except AccessDenied as error:
             if error.kafka_name == "TOPIC_AUTHORIZATION_FAILED":
-                error.message = f"the {self._log.side} denies Read on topic {self._log.partition[0]}"
+                error.message = f"the {self._log.side} cluster denies Read on topic {self._log.partition[0]}"
             raise
         yield from self._take_fetched()
 

@@ -14,33 +14,41 @@ CopyVerdict = Literal["differs", "unknown", "incomplete", "partly-compared", "eq
 
 
 class ListedDifference(TypedDict):
-    kind: Annotated[str, "missing, extra, doubled, changed, reordered, offset_map, key_missing or key_extra"]
+    kind: Annotated[
+        str, "kind of difference: missing, extra, doubled, changed, reordered, offset_map, key_missing or key_extra"
+    ]
     partition: int
-    source_offset: Annotated[int, "where the two logs part"]
+    source_offset: Annotated[int, "the source offset at which source and target first differ"]
     target_offset: int
-    fields: Annotated[list[str], "of a changed record: key, value, headers, timestamp"]
+    fields: Annotated[list[str], "the parts in which a record and its copy differ: key, value, headers, timestamp"]
 
 
 class VerifiedCopy(TypedDict):
-    name: Annotated[str, "the topic, or TOPIC-PARTITION"]
+    name: Annotated[str, "the source topic's name, or TOPIC-PARTITION in the row of a partition"]
     mirror: str
-    topic: Annotated[str, "the name on the source"]
+    topic: Annotated[str, "the topic's name on the source cluster"]
     target_topic: str
-    partition: Annotated[int | None, "null in the row of a whole topic"]
+    partition: Annotated[int | None, "the partition number; null in the row of a whole topic"]
     verdict: Annotated[
         CopyVerdict,
-        "unknown: an error prevented the comparison; incomplete: the copy has stopped or has not begun; "
-        "partly-compared: no difference, but some records could not be compared",
+        "result of comparing source and target: equal, differs, unknown (an error prevented the comparison), "
+        "incomplete (copying has stopped or not begun) or partly-compared (no difference, but some records could not "
+        "be compared)",
     ]
-    equal: Annotated[int, "records that are equal on both sides"]
-    different: Annotated[int, "unequal records, records without a partner, and faults of the offset map"]
-    expired: Annotated[int, "records that retention has removed on one side"]
-    compacted: Annotated[int, "records that compaction has removed on one side"]
-    unmapped: Annotated[int, "records on either side that precede the offset map"]
-    lag: Annotated[int | None, "source offsets behind the committed position, which were not compared"]
-    skipped: Annotated[int, "source offsets that were given up with `mirror resume`"]
+    equal: Annotated[int, "number of records that are equal on source and target"]
+    different: Annotated[
+        int,
+        "number of differences: unequal records, records on one cluster only, and wrong offset translations",
+    ]
+    expired: Annotated[int, "number of records that retention has removed on only one of the two clusters"]
+    compacted: Annotated[int, "number of records that compaction has removed on only one of the two clusters"]
+    unmapped: Annotated[int, "number of records not compared because the mirror cannot translate offsets that old"]
+    lag: Annotated[int | None, "number of source offsets not yet copied, and so not compared"]
+    skipped: Annotated[int, "number of source offsets that `mirror resume` skipped without copying"]
     first_difference: ListedDifference | None
-    problem: Annotated[str | None, "the first difference, or why the comparison is not complete"]
+    problem: Annotated[
+        str | None, "the first difference between source and target, or why the comparison is incomplete"
+    ]
 
 
 def not_compared(item: Mapping[str, Any]) -> int:

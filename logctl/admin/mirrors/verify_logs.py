@@ -147,7 +147,7 @@ class LogCursor:
         try:
             for record in unchecked_records(stored.batch, stored.header):
                 if not lowest <= record.offset <= stored.header.last_offset:
-                    raise self._damaged(stored.header, "the offsets of its records do not ascend within its range")
+                    raise self._damaged(stored.header, "record offsets are out of order or outside the batch's range")
                 lowest = record.offset + 1
                 if start <= record.offset < end:
                     yield record

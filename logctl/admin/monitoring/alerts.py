@@ -71,7 +71,7 @@ ALERTS: Final = (
     AlertRule("NodeNotReady", "warning", _MEDIUM, "logctl_node_ready{@node}", "== 0", f"Node {_NODE} is not ready"),
     AlertRule(
         "BrokerDown", "warning", _MEDIUM, f"max by (@cluster) ({_MISSING_BROKERS})", f"> 0 {_UNLESS_NODE_DOWN}",
-        "Brokers that are offline, or do not answer the exporter: {{ $value }}",
+        "Brokers that are offline, or do not answer the metrics exporter: {{ $value }}",
     ),
     AlertRule(
         "NoController", "critical", _MEDIUM, cluster_counts.CONTROLLERS, "== 0",
@@ -110,14 +110,15 @@ ALERTS: Final = (
         "SlowFlushes", "warning", _LONG,
         "rate(logctl_flush_duration_seconds_sum{@node}[@window]) / "
         "rate(logctl_flush_duration_seconds_count{@node}[@window])", "> 0.5",
-        "Flushes on node " + _NODE + " take {{ $value | humanizeDuration }} on average", "logctl logdir list CLUSTER",
+        "Disk flushes on node " + _NODE + " take {{ $value | humanizeDuration }} on average",
+        "logctl logdir list CLUSTER",
     ),
     _failing("Produce"),
     _failing("Fetch"),
     AlertRule(
         "TierUploadStalled", "warning", _LONG, "logctl_tier_backlog_bytes{@node}",
         "> 0 unless increase(logctl_tier_uploaded_segments_total{@node}[@window]) > 0",
-        "Node " + _NODE + " uploads no segments, and {{ $value | humanize1024 }}B are waiting",
+        "Node " + _NODE + " uploads no segments to tiered storage, and {{ $value | humanize1024 }}B are waiting",
         "logctl tier status CLUSTER",
     ),
     # The unread records of an abandoned group age for ever, so a group without members counts only while its lag grows.
@@ -126,7 +127,7 @@ ALERTS: Final = (
         "max by (@cluster, consumergroup) (logctl_consumergroup_lag_seconds{@exporter})",
         "> 300 and on (cluster, consumergroup) "
         "(kafka_consumergroup_members{@exporter} > 0 or delta(kafka_consumergroup_lag_sum{@exporter}[1h]) > 0)",
-        "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind",
+        "Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind",
         "logctl group lag CLUSTER -- <consumergroup>",
     ),
     AlertRule(
@@ -136,18 +137,18 @@ ALERTS: Final = (
     ),
     AlertRule(
         "ClusterUnreachable", "critical", _MEDIUM, "max by (@cluster) (logctl_exporter_up{@exporter})", "== 0",
-        "No broker answers the exporter",
+        "No broker answers the metrics exporter",
     ),
     AlertRule(
         "ExporterDown", "warning", _MEDIUM, "up{@exporter}", "== 0",
-        "The exporter at {{ $labels.instance }} does not answer scrapes", "logctl service list",
+        "The metrics exporter at {{ $labels.instance }} does not answer scrapes", "logctl service list",
     ),
     # The values of a broker that is down cannot be read; that broker has its own alert.
     AlertRule(
         "ExporterErrors", "warning", _LONG, "increase(logctl_exporter_errors_total{@exporter}[@window])",
         "> 0 unless on (cluster, instance) logctl_exporter_up{@exporter} == 0 "
         f"{_UNLESS_NODE_DOWN} unless on (cluster) {_MISSING_BROKERS} > 0",
-        "The exporter at {{ $labels.instance }} cannot read all of the part {{ $labels.part }}",
+        "The exporter at {{ $labels.instance }} cannot read all data for its {{ $labels.part }} metrics",
         "logctl metrics show CLUSTER > /dev/null",
     ),
     AlertRule(
@@ -160,7 +161,7 @@ ALERTS: Final = (
     ),
     AlertRule(
         "MirrorBehind", "warning", _LONG, "max by (@cluster, mirror) (logctl_mirror_lag_seconds{@service})", "> 300",
-        "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind",
+        "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source cluster",
         "logctl mirror status CLUSTER -- <mirror>",
     ),
     AlertRule(

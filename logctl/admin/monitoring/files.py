@@ -81,8 +81,8 @@ def _refuse_pattern(folder: Path) -> None:
     """Prometheus puts the folder, as its command line has it, before the patterns for rules and targets, unescaped."""
     if found := re.search(r"[*?[\\]", str(folder)):
         raise UsageError(
-            f"Prometheus would read the path {folder} as a pattern because of its {found[0]}, and miss the rules and "
-            "targets",
+            f"the path {folder} contains {found[0]}, so Prometheus would read it as a glob pattern and not find the "
+            "rule and target files",
             "name a folder without *, ?, [ and \\ in its path; a relative path may leave out the parent folders",
         )
 

@@ -68,14 +68,20 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         _stat("Under-replicated", cluster_counts.UNDER_REPLICATED, _ZERO_OR_ORANGE),
         _stat("On disk", "sum(max by (topic) (logctl_topic_all_replicas_size_bytes{@exporter}))", unit="bytes"),
         GrafanaPanel("table", "Firing alerts", "none", {"Alerts": f"count by (severity, alertname) ({_FIRING})"}),
-        GrafanaPanel("table", "Health findings", "none", {"Findings": _FINDINGS}, "As in `logctl cluster health`."),
+        GrafanaPanel(
+            "table", "Health findings", "none", {"Findings": _FINDINGS},
+            "The problems that `logctl cluster health` reports.",
+        ),
     ),
     "Topics": (
-        _graph("Records in", "cps", {"{{topic}}": _top(_of_topics("messagesin", "topic"))}, "The ten busiest topics."),
+        _graph(
+            "Records in", "cps", {"{{topic}}": _top(_of_topics("messagesin", "topic"))},
+            "Records produced per second, for the ten busiest topics.",
+        ),
         _graph("Throughput", "binBps", {"produced": _of_topics("bytesin"), "consumed": _of_topics("bytesout")}),
         _graph(
             "Size", "bytes", {"{{topic}}": _top("max by (topic) (logctl_topic_size_bytes{@exporter})")},
-            "The ten largest topics, by the local logs of their leaders.",
+            "The ten largest topics, by the size of their leader replicas on local disk.",
         ),
     ),
     "Consumer groups": (
@@ -96,7 +102,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         _graph("Requests", "reqps", {"{{api}}": _top(_rate("logctl_requests_total", "api"))}),
         _graph(
             "Produce time, 99th percentile", "s", {_INSTANCE: _p99(_REQUEST_TIME, "instance", '@node, api="Produce"')},
-            "Includes the wait for the flush and for followers.",
+            "Time to answer a Produce request, including the wait for the disk flush and for followers.",
         ),
         _graph("Failed requests", "reqps", {
             "produce": _of_topics("failedproducerequests"),
@@ -108,7 +114,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         }),
         _graph(
             "Quota pauses", "short", {_INSTANCE: _rate("logctl_throttle_seconds_total", "instance")},
-            "Seconds of pause per second, summed over all clients.",
+            "Throttle time imposed by quotas, in seconds per second, summed over all clients.",
         ),
         _graph("Oldest open transaction", "s", {_INSTANCE: "logctl_transaction_oldest_age_seconds{@node}"}),
     ),
@@ -118,7 +124,10 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
             {_INSTANCE: "1 - kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{@node}"},
             "One thread handles all requests of a node: at 100% the node is saturated.",
         ),
-        _graph("CPU", "percentunit", {_INSTANCE: _rate("process_cpu_seconds_total", "instance")}, "100% is one core."),
+        _graph(
+            "CPU", "percentunit", {_INSTANCE: _rate("process_cpu_seconds_total", "instance")},
+            "CPU usage of each node's process; 100% is one core.",
+        ),
         _graph("Resident memory", "bytes", {_INSTANCE: "process_resident_memory_bytes{@node}"}),
         _graph("Leaders", "short", {_INSTANCE: "kafka_server_replicamanager_leadercount{@node}"}),
         _graph("Under-replicated partitions", "short", {
@@ -127,7 +136,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         }),
         _graph(
             "Quorum epoch", "none", {"epoch": "max(kafka_server_raftmetrics_current_epoch{@node})"},
-            "Each step is an election of the controller.",
+            "The epoch of the controller quorum, which rises with each controller election.",
         ),
     ),
     "Storage": (
@@ -147,7 +156,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         _graph(
             "Services ready", "none",
             {"{{local_service}} {{instance}}": "logctl_service_ready{@service} or up{@service}"},
-            "1 while the service is ready.",
+            "1 while the service is ready, else 0.",
         ),
         _graph("Mirror lag", "s", {"{{mirror}}": "max by (mirror) (logctl_mirror_lag_seconds{@service})"}),
         _graph("Query lag in offsets", "short", {

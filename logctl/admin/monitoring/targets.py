@@ -38,7 +38,7 @@ def given_targets(texts: Mapping[TargetRole, Sequence[str]]) -> list[ScrapeTarge
 def _address(text: str, source: str) -> str:
     found = _ENDPOINT.fullmatch(text)
     if not found or not 0 < int(found[2]) < 65536:
-        shown = "an address with a login" if "@" in text else repr(text)
+        shown = "an address with credentials" if "@" in text else repr(text)
         raise UsageError(f"{source}: {shown} is not a metrics endpoint", "write HOST:PORT, such as kafka1:9404")
     return f"{_LOOPBACK_OF_WILDCARD.get(found[1], found[1])}:{int(found[2])}"
 
@@ -55,7 +55,9 @@ def monitored_cluster(
         hint = "start the nodes with `logctl up --metrics-port 9404`, or the exporter with `logctl metrics run`"
         raise UsageError(f"no node or service of {folder} serves metrics", hint)
     if not any(target.role == "exporter" for target in targets):
-        warnings.append("no exporter is scraped, so lag and health findings are missing; see `logctl metrics run`")
+        warnings.append(
+            "Prometheus scrapes no exporter, so it gets no consumer lag or health findings; see `logctl metrics run`"
+        )
     if name is not None and name in contexts.load().contexts:
         return MonitoredCluster(label, targets), warnings
     ports = known_folders.ports_of(folder)[:_BOOTSTRAP_NODES] if folder else []
@@ -63,7 +65,9 @@ def monitored_cluster(
     if folder and is_secured(folder) and start_options.load(folder).settings.get("ssl.mode") != "allow":
         return MonitoredCluster(label, targets, context=_context_of(folder, label, bootstrap)), warnings
     if not ports:
-        warnings.append(f"the commands in alerts use the context {label}: create the context with `logctl context add`")
+        warnings.append(
+            f"the commands that the alerts suggest use the context {label}: create it with `logctl context add`"
+        )
     return MonitoredCluster(label, targets, bootstrap), warnings
 
 
@@ -75,7 +79,7 @@ def _context_of(folder: Path, label: str, bootstrap: str) -> str:
             return name
     name = "NAME" if label in known else label
     raise UsageError(
-        f"the commands in alerts need a login to the nodes of {folder}, and no context has that login",
+        f"the commands that the alerts suggest need a login to the nodes of {folder}, and no context has that login",
         f"run `logctl context add {name} -b {bootstrap} --command-config {shlex.quote(str(properties))}`, or name a "
         "context of the cluster with --cluster",
     )
@@ -83,7 +87,7 @@ def _context_of(folder: Path, label: str, bootstrap: str) -> str:
 
 def _cluster_label(name: str | None, folder: Path | None) -> str:
     if name is None and folder is None:
-        raise UsageError("the cluster of the given endpoints has no name", "add --cluster NAME")
+        raise UsageError("the given metrics endpoints need a cluster name", "add --cluster NAME")
     label = folder.name if name is None and folder else name or ""
     if not _CLUSTER_NAME.fullmatch(label):
         hint = "give --cluster with at most 63 letters, digits, '.', '_' and '-', beginning with a letter or a digit"
@@ -97,8 +101,8 @@ def _distinct(targets: Sequence[ScrapeTarget]) -> list[ScrapeTarget]:
     for target in targets:
         first = by_address.setdefault(target.address.lower().replace("localhost:", "127.0.0.1:"), target)
         if first.role != target.role:
-            problem = f"{target.address} is named both as {first.role} and as {target.role}"
-            raise UsageError(problem, "give each endpoint with one of --node, --exporter and --service")
+            problem = f"endpoint {target.address} is given both as {first.role} and as {target.role}"
+            raise UsageError(problem, "give each endpoint with only one of --node, --exporter and --service")
     return list(by_address.values())
 
 
@@ -114,11 +118,11 @@ def _local_targets(folder: Path) -> tuple[list[ScrapeTarget], list[str]]:
         if layout and not node.is_running and all(member.node_id != node.node_id for member in layout.members):
             continue  # the directory of a node that has left the cluster
         if node.engine == "apache":
-            warnings.append(f"{name} is left out: Apache Kafka has no metrics endpoint")
+            warnings.append(f"Prometheus will not scrape {name}: Apache Kafka has no metrics endpoint")
         elif address := _endpoint_of(node, folder):
             targets.append(ScrapeTarget("node", _address(address, name), str(node.node_id)))
         else:
-            warnings.append(f"{name} is left out: start the nodes with `logctl up --metrics-port 9404`")
+            warnings.append(f"Prometheus will not scrape {name}: start the nodes with `logctl up --metrics-port 9404`")
     for service in all_services():
         if not _serves(service, folder, nodes[0].cluster_id):
             continue
@@ -126,7 +130,7 @@ def _local_targets(folder: Path) -> tuple[list[ScrapeTarget], list[str]]:
         if service.metrics_url:
             targets.append(ScrapeTarget(role, _address(service.metrics_url, f"service {service.name}"), service.name))
         else:
-            warnings.append(f"service {service.name} is left out: start the service with --metrics-port")
+            warnings.append(f"Prometheus will not scrape service {service.name}: start it with --metrics-port")
     return targets, warnings
 
 

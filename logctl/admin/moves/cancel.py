@@ -70,7 +70,7 @@ class CancelMoves(NamedTuple):
             place_text((topic, number)) for topic, numbers in (self.places or {}).items() for number in numbers or ()
         ]
         resting = [name for name in named if name not in moving]
-        return plan._replace(notes=(f"not being reassigned: {listed(resting)}",) if resting else ())
+        return plan._replace(notes=(f"partitions not being reassigned: {listed(resting)}",) if resting else ())
 
     def _restoration(self, snapshot: Snapshot, chosen: list[HeldPartition]) -> Plan:
         left_over = [one for one in claims_in(snapshot) if one.is_left_over]
@@ -90,9 +90,10 @@ def _order_warnings(chosen: list[HeldPartition]) -> tuple[str, ...]:
     if not reordered:
         return ()
     return (
-        "a cancellation leaves the replicas that were to be removed last in the replica list, which can change the "
-        f"preferred leader of {listed(place_text(one.place) for one in reordered)}; `logctl reassign rollback` reverts "
-        "the whole reassignment with the original order, and `logctl reassign execute --leaders` balances the leaders",
+        "after a cancellation, the replicas that were to be removed come last in the replica list, which can change "
+        f"the preferred leader of {listed(place_text(one.place) for one in reordered)}; `logctl reassign rollback` "
+        "reverts the whole reassignment with the original order, and `logctl reassign execute --leaders` balances the "
+        "leaders",
     )
 
 

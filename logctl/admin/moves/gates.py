@@ -75,7 +75,7 @@ def min_isr_gate(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[ClosedGate
         yield ClosedGate("min-isr", f"partitions would have fewer replicas than min.insync.replicas: {_names(short)}")
     fewer = (move for move in moves if len(move.after) < len(move.before))
     if unknown := [move for move in fewer if min_isr.get(move.place[0]) == UNREADABLE]:
-        reason = "this user cannot read their min.insync.replicas"
+        reason = "this user cannot read the topics' min.insync.replicas"
         yield ClosedGate("min-isr", f"partitions would have fewer replicas, and {reason}: {_names(unknown)}")
 
 
@@ -87,7 +87,7 @@ def write_warnings(moves: Wave, min_isr: Mapping[str, int]) -> Iterator[str]:
         their = "its" if len(blocked) == 1 else "their"
         topics = sorted({move.place[0] for move in blocked})
         yield (
-            f"{counted(len(blocked), 'partition')} refuse{'s' * (len(blocked) == 1)} writes with acks=all until "
+            f"{counted(len(blocked), 'partition')} will refuse writes with acks=all until "
             f"{their} new replicas are in sync; to avoid that, first set min.insync.replicas="
             f"{min(len(move.before) for move in blocked)} on topic{'s' * (len(topics) > 1)} {listed(topics)}"
         )
@@ -99,7 +99,7 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
         needed.update(dict.fromkeys(move.adding, move.size_bytes))
     if needed:
         sizes = listed(f"{size_text(size)} on broker {broker}" for broker, size in sorted(needed.items()))
-        yield ClosedGate("disk", f"with {RESERVE_PERCENT}% of each disk kept free, there is no room for {sizes}")
+        yield ClosedGate("disk", f"the new replicas do not fit with {RESERVE_PERCENT}% of each disk kept free: {sizes}")
 
 
 def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedGate]:
@@ -108,16 +108,16 @@ def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedG
         yield ClosedGate(
             "slow-throttle",
             f"the reassignment never finishes with a throttle of {rate_text(limits.bytes_per_s)}: one broker needs "
-            f"{rate_text(ingress)} just to replicate new records of these partitions",
+            f"{rate_text(ingress)} just to replicate new records of the moving partitions",
         )
 
 
 def cancel_gates(moving: Sequence[HeldPartition], running: Collection[int]) -> Iterator[ClosedGate]:
     """A cancellation deletes the new replicas, which may be the better ones by now."""
     if down := [one for one in moving if any(broker not in running for broker in one.settled)]:
-        yield ClosedGate("broker-down", f"original replicas are on brokers that are down: {_names(down)}")
+        yield ClosedGate("broker-down", f"cancelling returns partitions to brokers that are down: {_names(down)}")
     if behind := [one for one in moving if any(broker in running for broker in one.lagging)]:
-        yield ClosedGate("under-replicated", f"original replicas are not in sync: {_names(behind)}")
+        yield ClosedGate("under-replicated", f"cancelling returns partitions to out-of-sync replicas: {_names(behind)}")
 
 
 def _names(partitions: Wave | Sequence[HeldPartition]) -> str:

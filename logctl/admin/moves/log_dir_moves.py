@@ -151,7 +151,10 @@ def _without_room(broker: int, wanted: Paths, log_dirs: Sequence[BrokerLogDir], 
             raise OperationFailed(f"{path} is not a usable log directory of broker {broker}", hint)
         needed[path] += facts.sizes.get(place, 0)
     return [
-        ClosedGate("disk", f"with {RESERVE_PERCENT}% of the disk kept free, {path} has no room for {size_text(size)}")
+        ClosedGate(
+            "disk",
+            f"with {RESERVE_PERCENT}% of the disk kept free, {path} has no room for {size_text(size)} of replicas",
+        )
         for path, size in needed.items()
         if (free := room[path]) is not None and size > max(free, 0)
     ]

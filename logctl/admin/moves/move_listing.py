@@ -18,13 +18,15 @@ class ListedMove(TypedDict):
     name: Annotated[str, "TOPIC:PARTITION"]
     topic: str
     partition: int
-    adding: Annotated[list[int], "broker ids that get a replica"]
-    removing: Annotated[list[int], "broker ids whose replica will be removed"]
+    adding: Annotated[list[int], "ids of the brokers that get a new replica of the partition"]
+    removing: Annotated[list[int], "ids of the brokers whose replica of the partition will be removed"]
     copied_bytes: Annotated[int | None, "bytes copied to the new replicas so far; null: not reported"]
     total_bytes: Annotated[int | None, "total bytes to copy to the new replicas; null: not reported"]
-    bytes_per_second: Annotated[float | None, "the copy rate; null until a second sample is taken (--watch)"]
+    bytes_per_second: Annotated[float | None, "the partition's copy rate; null until --watch has measured it"]
     left_ms: Annotated[int | None, "estimated time left at the current copy rate; null: not known yet"]
-    throttle_bytes_per_second: Annotated[int | None, "the lowest replication throttle; null: not throttled"]
+    throttle_bytes_per_second: Annotated[
+        int | None, "the lowest replication throttle that limits the partition's move; null: not throttled"
+    ]
     stuck: Annotated[str | None, "why the partition's reassignment cannot finish; null: not stuck"]
 
 
@@ -65,13 +67,15 @@ def listed(one: RunningMove) -> ListedMove:
 
 class ListedProgress(TypedDict):
     name: Annotated[str, "the reassignment's file or id; 'cluster' for all running reassignments"]
-    state: Annotated[str, "reassignment state: done, moving, stuck, unfinished (stopped early) or differs (from plan)"]
+    state: Annotated[
+        str, "the reassignment's state: done, moving, stuck, unfinished (stopped early) or differs (not as planned)"
+    ]
     partitions: int
     arrived: int
     waiting: Annotated[list[str], "partitions whose reassignment has not started yet"]
     differing: Annotated[list[str], "partitions that have neither their original nor their target replicas"]
     copied_bytes: int
-    total_bytes: Annotated[int, "total bytes to copy; grows as records are produced"]
+    total_bytes: Annotated[int, "total bytes that the reassignment must copy; grows as records are produced"]
     bytes_per_second: float | None
     left_ms: Annotated[int | None, "estimated time until the reassignment ends; null: unknown or stuck"]
     left_least_ms: int | None
@@ -135,8 +139,13 @@ class ListedThrottle(TypedDict):
     name: Annotated[str, "the broker or topic that the throttle is set on"]
     setting: str
     value: str
-    plan_id: Annotated[str | None, "id of the reassignment that set the throttle; null: not in this machine's journal"]
-    left_over: Annotated[bool, "whether the throttle's reassignment has ended; without plan_id: no partition is moving"]
+    plan_id: Annotated[
+        str | None, "id of the reassignment that set the throttle; null: not in this machine's audit journal"
+    ]
+    left_over: Annotated[
+        bool,
+        "whether the throttle is not needed: its reassignment has ended, or is unknown and no partition is moving",
+    ]
 
 
 THROTTLES = Listing(

@@ -109,7 +109,7 @@ def claim_of(
     def of(kind: str, name: str, settings: Sequence[str]) -> dict[str, str | None]:
         if Entity(kind, name) not in before:
             raise OperationFailed(
-                f"the throttles of {kind} {name} cannot be read",
+                f"the replication throttles of {kind} {name} cannot be read",
                 "add --throttle none to move replicas without a throttle",
             )
         return {setting: before[Entity(kind, name)][setting] for setting in settings}
@@ -123,10 +123,10 @@ def throttled(plan: Plan, claim: ThrottleClaim, *, replaces: bool, is_implied: b
     """The plan between setting the throttles and putting them back. `replaces`: another plan's rates are in force.
     `is_implied`: the command did not ask for a throttle."""
     rate = f"{rate_text(claim.bytes_per_s)}{' at first' if claim.adapts else ''}"
-    sentence = f"throttle the move to {rate} on brokers {listed(claim.rates)}"
+    sentence = f"throttle replica moves to {rate} on brokers {listed(claim.rates)}"
     arguments = {"claim": claim._asdict(), **({IMPLIED: True} if is_implied else {})}
     limit = Undo(SET_THROTTLES, sentence, {**arguments, "replaces": replaces})
-    lift = Undo(RESTORE_THROTTLES, "restore the previous throttles", arguments)
+    lift = Undo(RESTORE_THROTTLES, "restore the previous replication throttles", arguments)
     steps = Step(*limit, (claim.resource,), lift), *plan.steps, Step(*lift, (claim.resource,), limit)
     return plan._replace(changes=(*plan.changes, Change(claim.resource, {}, {})), steps=steps)
 
@@ -200,7 +200,7 @@ def restore_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: 
 def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None:
     if claim.is_needed(cluster, deadline):
         raise OperationFailed(
-            "the throttles cannot be removed while partitions are moving",
+            "the replication throttles cannot be removed while partitions are moving",
             "run `logctl reassign status` to see the progress",
         )
     backoff = Backoff()

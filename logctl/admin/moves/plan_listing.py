@@ -21,7 +21,7 @@ class BrokerBeforeAfter(TypedDict):
     leaders_after: int
     bytes_before: int
     bytes_after: int
-    bytes_per_second_before: Annotated[int | None, "write rate of the broker's replicas; null: not measured"]
+    bytes_per_second_before: Annotated[int | None, "the broker's write rate before the moves; null: not measured"]
     bytes_per_second_after: int | None
 
 
@@ -32,32 +32,40 @@ class ListedGate(TypedDict):
 
 class ListedUnevenTopic(TypedDict):
     name: str
-    replica_gap: Annotated[int, "largest difference in replicas between two brokers, unless the racks require it"]
-    leader_gap: Annotated[int, "largest difference in preferred leaders between two brokers"]
+    replica_gap: Annotated[
+        int, "largest difference between two brokers in the topic's replica count, ignoring differences due to racks"
+    ]
+    leader_gap: Annotated[int, "largest difference between two brokers in the topic's number of preferred leaders"]
 
 
 class ListedReassignmentPlan(TypedDict):
     name: Annotated[str, "the goal of the reassignment"]
     partitions: Annotated[int, "number of partitions whose replicas change"]
     copied_bytes: int
-    least_bytes: Annotated[int | None, "fewest bytes that an equally balanced plan must copy; null: plan from a file"]
+    least_bytes: Annotated[
+        int | None, "lower bound of the bytes that any equally balanced plan must copy; null for a plan from a file"
+    ]
     leader_changes: Annotated[int, "number of partitions whose preferred leader changes"]
     waves: int
     throttle_bytes_per_second: int | None
-    duration_ms: Annotated[int | None, "estimated duration at the throttle rate, allowing for new records"]
+    duration_ms: Annotated[int | None, "estimated duration of the moves at the throttle rate, allowing for new records"]
     gates: Annotated[list[ListedGate], "the failed safety checks that would block the reassignment"]
     risks: list[str]
     brokers: list[BrokerBeforeAfter]
-    worst_topic_before: Annotated[ListedUnevenTopic | None, "the least evenly spread topic; null: every topic is even"]
-    worst_topic_after: Annotated[ListedUnevenTopic | None, "the same after the moves; null: every topic is even"]
+    worst_topic_before: Annotated[
+        ListedUnevenTopic | None, "the least evenly spread topic before the moves; null: every topic is spread evenly"
+    ]
+    worst_topic_after: Annotated[
+        ListedUnevenTopic | None, "the least evenly spread topic after the moves; null: every topic is spread evenly"
+    ]
 
 
 def _worst_topic(plan: Mapping[str, Any], when: str) -> str:
     topic = plan[f"worst_topic_{when}"]
     if topic is None:
-        return f"{when}: every topic is even"
+        return f"{when} the moves: every topic is spread evenly over the brokers"
     gaps = f"{counted(topic['replica_gap'], 'replica')} and {counted(topic['leader_gap'], 'leader')}"
-    return f"{when}: the least even topic is {topic['name']}; brokers differ by {gaps}"
+    return f"{when} the moves: the least evenly spread topic is {topic['name']}; brokers differ by up to {gaps}"
 
 
 def _write_rates(plan: Mapping[str, Any]) -> list[str]:
@@ -73,7 +81,7 @@ def _totals(plan: Mapping[str, Any]) -> list[str]:
     if not plan["partitions"]:
         return [f"{plan['name']}: nothing to move", *risks]
     least = "" if plan["least_bytes"] is None else f"; no plan can copy less than {size_text(plan['least_bytes'])}"
-    work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
+    work = f"{plan['waves']} batch{'es' * (plan['waves'] != 1)}, {counted(plan['leader_changes'], 'leader change')}"
     if plan["duration_ms"]:
         work += f", about {duration_text(plan['duration_ms'])} at {rate_text(plan['throttle_bytes_per_second'])}"
     copied = f"copies {size_text(plan['copied_bytes'])}{least}"
@@ -82,7 +90,7 @@ def _totals(plan: Mapping[str, Any]) -> list[str]:
 
 
 def _headline(plan: Mapping[str, Any]) -> str:
-    gates = (f"gate {one['gate']}: {one['sentence']}" for one in plan["gates"])
+    gates = (f"failed safety check {one['gate']}: {one['sentence']}" for one in plan["gates"])
     return "".join(f"{neutral(line)}\n" for line in (*_totals(plan), *gates))
 
 

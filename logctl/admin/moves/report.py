@@ -81,7 +81,7 @@ def _uneven_topics(before: _GapsByTopic, after: _GapsByTopic, planned: BalancedR
     if planned is not None:
         return unevenness_warnings(planned.made_uneven)
     names = [name for name, gaps in before.items() if gaps.is_even and not after[name].is_even]
-    return unevenness_warnings(dict.fromkeys(names, "the reassignment specifies these replicas"))
+    return unevenness_warnings(dict.fromkeys(names, "the requested replica assignment is uneven"))
 
 
 class MovesOfPlan(NamedTuple):
@@ -136,9 +136,9 @@ def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str
         place_text(one.place) for one in schedule.partitions if one.place in copying and len(one.partition.isr) < 2
     ]
     if alone:
-        risks.append(f"only one in-sync replica is available to copy from for {listed(alone)}")
+        risks.append(f"partitions with only one in-sync replica to copy from: {listed(alone)}")
     if schedule.limits.bytes_per_s is None and (copied := sum(move.copied_bytes for move in copying.values())):
-        risks.append(f"{size_text(copied)} are copied without a throttle")
+        risks.append(f"{size_text(copied)} of replicas will be copied without a replication throttle")
     return risks
 
 

@@ -149,7 +149,7 @@ def _is_superseded(one: HeldPartition, target: TargetReplicas) -> bool:
 
 def _other_runs(snapshot: Snapshot, other_partitions: Iterable[str]) -> Iterator[ClosedGate]:
     if names := listed(sorted(other_partitions)):
-        yield ClosedGate("moving", f"another reassignment is running: {names}")
+        yield ClosedGate("moving", f"another reassignment is running for {names}")
     elif running := [one.claim.plan_id for one in claims_in(snapshot) if one.is_running]:
         yield ClosedGate("moving", f"another process is running reassignment {running[0]}")
 
@@ -158,7 +158,8 @@ def _move(one: HeldPartition, target: TargetReplicas, snapshot: Snapshot, facts:
     if target.origin and set(one.target) not in (set(target.origin), set(target.replicas)):
         was, now = (",".join(map(str, replicas)) for replicas in (target.origin, one.target))
         raise StalePlan(
-            f"{place_text(one.place)} was expected on brokers {was}, but is on {now}", "plan the reassignment again"
+            f"partition {place_text(one.place)} was expected on brokers {was}, but is on brokers {now}",
+            "plan the reassignment again",
         )
     assert one.partition.leader is not None
     size, rate = facts.sizes.get(one.place, 0), facts.write_rates.get(one.place, 0)

@@ -156,7 +156,8 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
     if item["stuck"]:
         yield f"reason: {item['stuck']}"
     if item["state"] == "unfinished":
-        yield f"not started: {listed(item['waiting'])}; run `logctl audit resume` if the reassignment was interrupted"
+        resume = "run `logctl audit resume` if the reassignment was interrupted"
+        yield f"moves not started: {listed(item['waiting'])}; {resume}"
     if item["differing"]:
         yield f"partitions deleted or not on the planned brokers: {listed(item['differing'])}"
     if item["throttled_topics"]:

@@ -78,7 +78,7 @@ class RemoveLeftovers(NamedTuple):
         in_use = [
             f"reassignment {one.claim.plan_id} still needs its throttles" for one in claims if not one.is_left_over
         ]
-        notes = () if plan.steps else ("no finished reassignment in this machine's journal has left a throttle",)
+        notes = () if plan.steps else ("no finished reassignment in this machine's audit journal has left a throttle",)
         return plan._replace(notes=notes, warnings=(*in_use, *foreign_throttle_warnings(snapshot)))
 
 
@@ -106,4 +106,4 @@ class ChangeThrottleRate(NamedTuple):
             )
         rate = str(self.bytes_per_s)
         changes = (ChangeSettings(Entity("broker", one), dict.fromkeys(names, rate)) for one, names in settings.items())
-        return CombinedOperation(f"throttle the move to {rate_text(self.bytes_per_s)}", tuple(changes))
+        return CombinedOperation(f"throttle replica moves to {rate_text(self.bytes_per_s)}", tuple(changes))

@@ -165,8 +165,8 @@ class _WaveRun:
     def _no_progress(self, stuck: str) -> DeadlineExceeded:
         left = f"with {counted(len(self._open), 'partition')} left to move{f': {stuck}' if stuck else ''}"
         return DeadlineExceeded(
-            f"no progress for {self._deadline.timeout_s:g} s, {left}",
-            "the reassignment continues: run `logctl reassign status` to follow it, or `logctl reassign cancel`",
+            f"the reassignment made no progress for {self._deadline.timeout_s:g} s, {left}",
+            "the reassignment continues: follow it with `logctl reassign status`, or run `logctl reassign cancel`",
         )
 
     def _progress(self, seen: RunningMoves, total: int) -> Progressed:

@@ -118,7 +118,7 @@ def _at_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findin
         view,
         lambda name, one: len(one.isr) == _must_have(view, name, one) and bool(missing(one, _adding(view, name, one))),
         Severity.WARNING,
-        "with exactly min.insync.replicas in sync",
+        "with only as many replicas in sync as min.insync.replicas",
         "do not restart a broker now: if one more replica fails, these partitions refuse writes with acks=all",
     )
 
@@ -177,7 +177,7 @@ def _internal_topics(view: ClusterView, limits: HealthThresholds) -> Iterator[_F
 
 
 def _rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
-    hint = "run `logctl reassign execute --repair-racks`, so that the loss of a rack takes fewer replicas"
+    hint = "run `logctl reassign execute --repair-racks`, so that a rack failure affects fewer replicas"
     for name, numbers in crowded_partitions(view):
         sentence = f"{counted(len(numbers), 'partition')} in fewer racks than possible: {_listed(numbers)}"
         yield _Finding(Severity.WARNING, f"topic {name}", sentence, hint, len(numbers))
@@ -256,8 +256,8 @@ def _voters(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
         back = [seen for seen in quorum.observers if seen.node_id == one.node_id and _is_newer(seen, one)]
         if back:
             sentence = (
-                f"the voter's directory id {one.directory_id} is gone: the node now runs with directory id "
-                f"{back[0].directory_id}, as after its metadata log directory was formatted again"
+                f"the quorum lists the voter with directory id {one.directory_id}, but the node now has directory id "
+                f"{back[0].directory_id}; its metadata log directory may have been formatted again"
             )
             yield _Finding(Severity.WARNING, f"node {one.node_id}", sentence, _replace_vote(quorum, one.node_id))
     count, nodes = len(quorum.voters), {one.node_id for one in (*quorum.voters, *quorum.observers)} | {*view.brokers}
@@ -265,7 +265,7 @@ def _voters(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
         sentence = f"{counted(count, 'voter')} in the metadata quorum: one failed voter stops all metadata changes"
         yield _Finding(Severity.WARNING, _CLUSTER, sentence, _more_voters(view, quorum))
     elif count and count % 2 == 0:
-        may_fail = f"{count // 2 - 1} may fail, the same fault tolerance as with {counted(count - 1, 'voter')}"
+        may_fail = f"it tolerates {counted(count // 2 - 1, 'failed voter')}, as would {counted(count - 1, 'voter')}"
         sentence = f"{count} voters in the metadata quorum: {may_fail}"
         yield _Finding(Severity.INFO, _CLUSTER, sentence, _more_voters(view, quorum))
 
@@ -283,7 +283,7 @@ def _is_newer(observer: QuorumReplica, voter: QuorumReplica) -> bool:
 def _replace_vote(quorum: Quorum, node_id: int) -> str:
     at = quorum.addresses.get(node_id, "CONTROLLER://HOST:PORT").split(", ")[0]
     return (
-        "a node run by logctl updates its directory id in the quorum once it has caught up; otherwise run "
+        "a node run by logctl updates its directory id in the quorum once it has caught up; for other nodes, run "
         f"`logctl cluster quorum-remove {node_id}`, then `logctl cluster quorum-add {node_id} --listener {at}`"
     )
 
@@ -341,15 +341,15 @@ def _missing_brokers(view: ClusterView, limits: HealthThresholds) -> Iterator[_F
 
 def _log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     yield from _not_looked_at(view)
-    untold = False
+    unreported = False
     for broker, directories in sorted(view.log_dirs.items()):
         for one in directories:
             share = one.used_share
-            untold = untold or (share is None and one.error is None)
+            unreported = unreported or (share is None and one.error is None)
             if share is not None and share >= limits.full_share:
                 yield _full(broker, one, share, limits)
-    if untold:
-        sentence = "not every broker reports how full its volumes are; that needs Apache Kafka 3.3 or later"
+    if unreported:
+        sentence = "not every broker reports how full its volumes are; Apache Kafka does so since version 3.3"
         yield _Finding(Severity.INFO, _CLUSTER, sentence)
 
 
@@ -385,11 +385,11 @@ def _stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
         gone = [broker for broker in move.adding if broker not in view.brokers]
         subject = f"partition {topic}-{number}"
         if gone:
-            sentence = f"the reassignment cannot finish: the cluster does not list target {_brokers(gone)}"
-            hint = f"start the target broker, or run `logctl reassign cancel {topic}:{number}`"
+            sentence = f"the reassignment cannot finish: it needs the offline or unknown {_brokers(gone)}"
+            hint = f"start the missing broker, or run `logctl reassign cancel {topic}:{number}`"
             yield _Finding(Severity.WARNING, subject, sentence, hint)
         elif move.still_s is not None and move.still_s >= limits.still_s:
-            lack = "" if move.behind_records is None else f", {move.behind_records} records behind"
+            lack = "" if move.behind_records is None else f", and is {move.behind_records} records behind"
             sentence = (
                 f"the reassignment to {_brokers(move.adding)} has made no progress for {move.still_s:.0f} s{lack}"
             )
@@ -517,7 +517,7 @@ CHECKS: Final[dict[str, Check]] = {
     "expiring-certificates": Check("certificates expiring within 30 days", ("certificates",), _expiring_certificates),
     "uncompacted-logs": Check("logs that cannot be compacted", ("compaction",), _uncompacted),
     "open-transactions": Check(
-        "transactions that hold read_committed consumers back", ("topics", "transactions"), _open_transactions
+        "open transactions that block read_committed consumers", ("topics", "transactions"), _open_transactions
     ),
     "rack-spread": Check("partitions in fewer racks than possible", ("topics",), _rack_spread, ("moves", "log_dirs")),
     "differing-settings": Check("settings that should be equal on all brokers", ("settings",), _differing_settings),
@@ -577,10 +577,10 @@ def _made(check: Check, view: ClusterView, limits: HealthThresholds) -> Iterator
 
 def _not_made(part: str, error: LogctlError) -> _Finding:
     if isinstance(error, AccessDenied) and error.kafka_name.endswith("AUTHORIZATION_FAILED"):
-        sentence, hint = f"the check is not permitted: {error.message}", NEEDS_RIGHT + RIGHTS[part]
+        sentence, hint = f"the health check is not permitted: {error.message}", NEEDS_RIGHT + RIGHTS[part]
         return _Finding(Severity.INFO, _CLUSTER, sentence, hint, obstacle=error, missing_right=RIGHTS[part])
     severity = Severity.INFO if isinstance(error, NotOffered) else Severity.WARNING
-    return _Finding(severity, _CLUSTER, f"the check could not run: {error.message}", error.hint, obstacle=error)
+    return _Finding(severity, _CLUSTER, f"the health check could not run: {error.message}", error.hint, obstacle=error)
 
 
 def verdict(findings: Iterable[HealthFinding]) -> str:

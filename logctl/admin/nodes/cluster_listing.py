@@ -81,8 +81,9 @@ def _info_headline(item: Mapping[str, Any]) -> str:
     version = f", metadata.version {item['metadata_version']}" if item["metadata_version"] else ""
     return (
         neutral(
-            f"cluster {item['name']}, {controller}, {counted(item['topics'], 'topic')} and {item['internal_topics']} "
-            f"internal, {counted(item['partitions'], 'partition')}, {counted(item['replicas'], 'replica')}{version}"
+            f"cluster {item['name']}, {controller}, {counted(item['topics'], 'topic')}, "
+            f"{counted(item['internal_topics'], 'internal topic')}, "
+            f"{counted(item['partitions'], 'partition')}, {counted(item['replicas'], 'replica')}{version}"
         )
         + "\n"
     )
@@ -224,7 +225,7 @@ class CapabilityItem(TypedDict):
     offered: Literal["yes", "partly", "no"]
     purpose: Annotated[str, "the task that the API is needed for"]
     since: Annotated[str, "the first Apache Kafka release with the API"]
-    lowest: Annotated[int | None, "lowest version supported by all brokers that offer the API"]
+    lowest: Annotated[int | None, "lowest API version supported by all brokers that offer the API"]
     highest: int | None
     lacked_by: Annotated[list[int], "ids of the brokers that do not offer the API"]
     commands: Annotated[list[str], "the logctl commands that need the API"]
@@ -275,13 +276,13 @@ class FeatureItem(TypedDict):
     lowest: Annotated[int | None, "lowest feature level that all brokers support; null if they share none"]
     highest: int | None
     level: Annotated[int, "the feature's finalized level; 0 if disabled"]
-    release: Annotated[str | None, "name of the level, for metadata.version"]
+    release: Annotated[str | None, "name of the finalized level, such as 4.0-IV3; only for metadata.version"]
     can_rise: Annotated[bool, "whether all brokers support a level above the finalized level"]
 
 
 class OfFeatures(TypedDict):
     cluster_id: str | None
-    epoch: Annotated[int | None, "epoch of the finalized features; grows when a level changes"]
+    epoch: Annotated[int | None, "epoch of the finalized features; grows when a feature level changes"]
 
 
 FEATURES = Listing(

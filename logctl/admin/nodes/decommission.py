@@ -200,7 +200,7 @@ class Decommission(NamedTuple):
 
     def _warnings(self, snapshot: Snapshot) -> tuple[str, ...]:
         if snapshot.uses_zookeeper:
-            stop = f"stop broker {self.node_id} once it is drained: with ZooKeeper nothing needs unregistering"
+            stop = f"stop broker {self.node_id} once it is drained: with ZooKeeper, brokers need not be unregistered"
             return (stop,) if self.node_id in snapshot.brokers else ()
         found: tuple[str, ...] = ()
         quorum = snapshot.states.get(QUORUM) or {"voters": {}}
@@ -209,8 +209,8 @@ class Decommission(NamedTuple):
             more = f"run `logctl node join --voter{place}` to add a voter"
             found = tuple(f"{one}; {more}" for one in tolerance(len(quorum["voters"]) - 1))
         if self._broker(snapshot) is None and held_by(self.node_id, snapshot, {}):
-            reason = "the cluster does not list the broker (Apache Kafka lists stopped brokers since 4.0)"
-            found = (*found, f"broker {self.node_id} is not unregistered: {reason}")
+            reason = "the cluster does not list the broker (Apache Kafka before 4.0 does not list stopped brokers)"
+            found = (*found, f"broker {self.node_id} will not be unregistered: {reason}")
         if self._elsewhere(snapshot):
             host = snapshot.brokers[self.node_id].address.host
             stop = (
@@ -225,7 +225,7 @@ class Decommission(NamedTuple):
             return f"node {self.node_id} holds no replicas"
         if snapshot.uses_zookeeper:
             state = "stop the broker now" if self.node_id in snapshot.brokers else "the broker is not running"
-            return f"broker {self.node_id} holds no replicas, and with ZooKeeper nothing needs unregistering: {state}"
+            return f"broker {self.node_id} holds no replicas, and with ZooKeeper it need not be unregistered: {state}"
         host = snapshot.brokers[self.node_id].address.host
         raise Declined(
             f"node {self.node_id} holds no replicas, but runs on {host} and cannot be stopped from this machine",
@@ -338,7 +338,7 @@ def set_aside(
 
 
 def _refuse_another_node(cluster: Cluster, log_dir: Path, node_id: int) -> None:
-    """A plan may have lain in a file, and the directory may be another's meanwhile."""
+    """The plan may have been saved to a file, and the directory may belong to another node by now."""
     found = local_cluster.identity_of(log_dir)
     if found is not None and found != {"cluster_id": cluster.cluster_id, "node_id": node_id}:
         raise OperationFailed(
@@ -350,7 +350,7 @@ def _refuse_another_node(cluster: Cluster, log_dir: Path, node_id: int) -> None:
 def _refuse_hidden_topics(node_id: int, snapshot: Snapshot) -> None:
     if hidden := snapshot.states.get(hidden_topics(node_id)):
         raise Declined(
-            f"node {node_id} holds replicas of {hidden_text(hidden['count'])}, and these cannot be moved",
+            f"node {node_id} holds replicas of {hidden_text(hidden['count'])}, and these replicas cannot be moved",
             "run the command as a user with Describe on all topics",
         )
 

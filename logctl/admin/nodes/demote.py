@@ -33,8 +33,11 @@ class DemoteNode(NamedTuple):
         title = f"move partition leadership away from broker {self.node_id}"
         mine = [one for one in every_partition(snapshot, snapshot.states.get(MOVES) or {}) if self._is_first(one)]
         stuck = [one for one in mine if not self._others(one.partition)]
-        told = f"the broker stays the leader of {counted(len(stuck), 'partition')} without another in-sync replica"
-        warnings = (told,) if stuck else ()
+        kept = (
+            f"broker {self.node_id} stays the leader of {counted(len(stuck), 'partition')}, "
+            "because no other replica is in sync"
+        )
+        warnings = (kept,) if stuck else ()
         moved = {one.place: TargetReplicas(one.place, self._order(one)) for one in mine if one not in stuck}
         if not moved:
             note = f"broker {self.node_id} leads no partition that another broker could lead"

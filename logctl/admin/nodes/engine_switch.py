@@ -46,7 +46,7 @@ LOSSES: Final = {
 }
 """By the new engine."""
 METRICS_WARNINGS: Final = {
-    "apache": "a node's metrics endpoint ends with the switch: if Prometheus scrapes the node, repeat "
+    "apache": "nodes stop serving logctl's metrics after the switch: if Prometheus scrapes the nodes, repeat "
     "`logctl metrics setup` afterwards, or the alert LogctlNodeDown fires",
     "logctl": "a node with metrics.listener serves metrics after the switch: repeat `logctl metrics setup` afterwards, "
     "so that Prometheus scrapes the node",
@@ -70,13 +70,13 @@ class SwitchLocalNodes(NamedTuple):
         if len(local_nodes.nodes_in(folder)) < 2:
             flag = local_nodes.data_flag(folder)
             raise UsageError(
-                "a single node cannot change its engine while it serves clients",
+                "a single-node cluster cannot change its engine while it serves clients",
                 f"run `logctl down{flag}`, then `logctl up --engine {self.engine}{flag}`",
             )
         mode = start_options.load(folder).settings.get("ssl.mode", "require")
         if self.engine == "apache" and mode != "require":
             raise Declined(
-                f"Apache Kafka has no listeners that serve both TLS and plain connections, as ssl.mode={mode} asks for",
+                f"ssl.mode={mode} needs listeners that serve both TLS and plain connections, which Apache Kafka lacks",
                 "run the remaining stages of `logctl node secure`, up to `require`, then repeat the command",
             )
 
@@ -225,9 +225,10 @@ def or_put_back(
     except OperationFailed as error:
         try:
             if put_back(Deadline(RollingOptions.of(arguments).timeout_s or NODE_TIMEOUT_S, whole=deadline)):
-                error.hint = f"the node was started again with its previous program; {error.hint}"
+                error.hint = f"the node was started again with its previous engine and version; {error.hint}"
         except LogctlError as failure:
-            error.hint = f"the node's previous program could not be started either ({failure.message}); {error.hint}"
+            failed = f"the node did not start with its previous engine and version either ({failure.message})"
+            error.hint = f"{failed}; {error.hint}"
         deadline.renew()
         raise
 

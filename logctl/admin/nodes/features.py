@@ -41,8 +41,8 @@ _SINCE: Final = {
 """Feature -> at which level a new cluster runs it, from which release of Apache Kafka on."""
 
 _NO_PLUGIN: Final = (
-    "this level needs Apache Kafka 4.4, which cannot load the tiered storage plugin that logctl fetches: with tiered "
-    "topics, a later change to Apache Kafka needs your own build of the plugin"
+    "the new metadata.version needs Apache Kafka 4.4, which cannot load the tiered storage plugin that logctl fetches: "
+    "with tiered topics, a later switch to Apache Kafka needs your own build of the plugin"
 )
 
 RAISE, LOWER, LOWER_EVEN_SO = 1, 2, 3
@@ -219,7 +219,8 @@ class ChangeFeatures(NamedTuple):
                 return False
             other = "feature-downgrade" if self.how == RAISE else "feature-upgrade"
             raise OperationFailed(
-                f"{name} is at level {level_text(name, now)}, which is {'above' if now > level else 'below'} {level}",
+                f"{name} is at level {level_text(name, now)}, which is {'above' if now > level else 'below'} "
+                f"the requested level {level}",
                 f"run `logctl cluster {other}` instead",
             )
         _check_range(name, state, level)
@@ -261,12 +262,12 @@ def _check_range(name: str, state: Mapping[str, Any], level: int) -> None:
     lowest, highest = state["lowest"], state["highest"]
     if level and (lowest is None or not lowest <= level <= highest):
         can = (
-            "the brokers have no level in common"
+            "no level of the feature is supported by all brokers"
             if lowest is None
             else f"the brokers support levels {lowest} to {highest}"
         )
         raise OperationFailed(
-            f"{name} cannot be at level {level}: {can}",
+            f"{name} cannot be set to level {level}: {can}",
             "choose a supported feature level, or upgrade the brokers first",
         )
 

@@ -270,7 +270,7 @@ def _with_log_dirs(cluster: Cluster, view: ClusterView, deadline: Deadline) -> C
         # Before version 3 a refusal is an empty response.
         code = response.error_code or (errors.NONE if response.results else errors.CLUSTER_AUTHORIZATION_FAILED)
         if code:
-            silent[node_id] = refusal(f"log directories of broker {node_id}", code)
+            silent[node_id] = refusal(f"cannot describe the log directories of broker {node_id}", code)
         else:
             found[node_id] = tuple(log_dir_from(node_id, one) for one in response.results)
     return view._replace(log_dirs=found, silent=silent)

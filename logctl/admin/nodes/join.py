@@ -146,7 +146,7 @@ def _why_not_in(cluster: Cluster, node_id: int, deadline: Deadline, is_broker: b
     quorum = describe_quorum(cluster, deadline)
     mine = [one for one in (*quorum.observers, *quorum.voters) if one.node_id == node_id]
     if not mine:
-        return "is not fetching the metadata log yet"
+        return "is still not fetching the metadata log"
     # The leader lists an earlier directory of the same node for some minutes.
     level = any(one.behind_ms is not None and one.behind_ms <= ALIVE_MS for one in mine)
-    return "" if level or node_id == quorum.leader_id else "has not caught up yet"
+    return "" if level or node_id == quorum.leader_id else "has not caught up with the quorum leader"

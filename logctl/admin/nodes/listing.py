@@ -162,7 +162,8 @@ def _headline(item: Mapping[str, Any]) -> str:
     ]
     if item["quorum_lag_records"] is not None:
         late = duration_text(item["quorum_lag_ms"])
-        parts.append(f"metadata {count_text(item['quorum_lag_records'])} records and {late} behind")
+        records = count_text(item["quorum_lag_records"])
+        parts.append(f"metadata log {records} records and {late} behind the quorum leader")
     return neutral(", ".join(parts)) + "\n" + neutral_text(_features(item, "\n"))
 
 

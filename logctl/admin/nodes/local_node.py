@@ -59,7 +59,7 @@ def _nodes_at_bootstrap(session: Session) -> dict[int, LocalNode]:
     if len(folders) > 1:
         raise UsageError(
             "no broker answers, and several local clusters are configured with the bootstrap address; "
-            f"their folders: {', '.join(map(str, folders))}",
+            f"their data folders: {', '.join(map(str, folders))}",
             "choose the cluster with --data FOLDER",
         )
     return {node.node_id: node for folder in folders for node in local_nodes.nodes_in(folder)}

@@ -81,7 +81,7 @@ def describe_quorum(cluster: Cluster, deadline: Deadline) -> Quorum:
         if code == errors.NONE:
             return quorum_from(response)
         hint = "a majority of the controllers must be running" if code in _WITHOUT_LEADER else ""
-        refused = refusal("the quorum of controllers", code, _message(response), hint)
+        refused = refusal("cannot describe the metadata quorum", code, _message(response), hint)
         if code not in _WITHOUT_LEADER or deadline.expired:
             raise refused
         backoff.pause(deadline)

@@ -101,7 +101,7 @@ def blocked_by(
     if unwritable:
         effects.append(f"{_partitions_text(unwritable)} refuse writes with acks=all")
     if unknown:
-        reason = "this user cannot read their min.insync.replicas"
+        reason = "this user cannot read the topics' min.insync.replicas"
         effects.append(f"{_partitions_text(unknown)} may refuse writes ({reason})")
     return effects
 
@@ -174,8 +174,8 @@ class RollingFacts(NamedTuple):
         if len(self.voters) > 2 or len(self.members) < 2 or self.voters.isdisjoint(stopped):
             return []
         return [
-            f"the metadata quorum has {counted(len(self.voters), 'voter')}: while a voter restarts, no leader is "
-            "elected and no topic can be changed"
+            f"the metadata quorum has {counted(len(self.voters), 'voter')}: while a voter restarts, no partition "
+            "leader is elected and no topic can be changed"
         ]
 
     def name(self, node_id: int) -> str:
@@ -266,7 +266,7 @@ def roll_node(
             if old is not None and _connection(cluster, rejoin.address, deadline) is old:
                 raise OperationFailed(
                     f"broker {node_id} was not restarted: its connections stayed open while the service restarted",
-                    "check node_id and service in the context's inventory; no other node was stopped",
+                    "check the machine's `node_id` and `service` in the context's inventory; no other node was stopped",
                 )
         patience.renew()
         yield from rejoin.wait(service, patience)
@@ -315,13 +315,15 @@ class _Rejoin:
                     deadline.renew()
                 if not behind and self._follows_quorum(deadline.at_most(_REQUEST_S)):
                     return
-                reason = f"{counted(behind, 'replica')} not in sync" if behind else "its metadata log is behind"
+                lagging = "the node's metadata log is behind the quorum leader"
+                reason = f"{counted(behind, 'replica')} not in sync" if behind else lagging
             except LogctlError as error:
                 reason = error.message
             backoff.pause(deadline)
             if deadline.expired:
                 raise DeadlineExceeded(
-                    f"node {self._node_id} is not back after {deadline.timeout_s:g} s without progress: {reason}",
+                    f"node {self._node_id} is not back in sync, and made no progress for {deadline.timeout_s:g} s: "
+                    f"{reason}",
                     "no other node was stopped; check `logctl cluster health` and the node's log, then continue with "
                     "`logctl audit resume`",
                 )

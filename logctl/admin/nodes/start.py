@@ -56,7 +56,7 @@ class StartRequest(NamedTuple):
 
 def _volume_warnings(starting: Sequence[LocalNode]) -> list[str]:
     full = next(filter(None, (full_volume(node) for node in starting if not node.is_running)), None)
-    return [f"{full}, so a started node stops again at its next writes: {FREE_SPACE_HINT}"] if full else []
+    return [f"{full}, so a started node stops again when it writes: {FREE_SPACE_HINT}"] if full else []
 
 
 def _majority_warnings(starting: Sequence[LocalNode], every: Iterable[LocalNode]) -> tuple[str, ...]:
@@ -205,11 +205,12 @@ def _starting(cluster: Cluster, nodes: Sequence[LocalNode], deadline: Deadline) 
                 outcomes[_resource(node.node_id, node.log_dir)] = failure
                 pending.remove(node)
         if pending and deadline.cancelled:
-            raise Cancelled("cancelled; the nodes continue to start in the background")
+            raise Cancelled("waiting for the nodes was cancelled; the nodes continue to start in the background")
         if pending and deadline.expired:
             raise DeadlineExceeded(
                 f"node {pending[0].node_id} has not joined the cluster after {deadline.timeout_s:g} s",
-                f"the node keeps trying; a majority of the voters must run; see its log, {pending[0].log_dir}.log",
+                "the node keeps trying to join, which needs a majority of the voters; see the node's log, "
+                f"{pending[0].log_dir}.log",
             )
     return outcomes
 

@@ -25,7 +25,7 @@ from logctl.tier.metadata_configs import KEEPS_ALL
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 
 _ON_MACHINES: Final = TierObstacle(
-    "Apache Kafka needs Aiven's plugin, which logctl does not install on other machines",
+    "Apache Kafka needs Aiven's tiered storage plugin, which logctl does not install on other machines",
     f"unpack the plugin on each machine, and set {PLUGIN_PATH}=DIR/* in the node's settings file",
 )
 
@@ -51,7 +51,7 @@ class ClusterTiering(NamedTuple):
             raise obstacle.refusal(self.topics)
         if obstacle is None or not _names_store(settings):
             return ()
-        return (f"tiered storage, which no topic uses, must stay unused after this change: {obstacle.reason}",)
+        return (f"no topic uses tiered storage now, and no topic may use it after this change: {obstacle.reason}",)
 
 
 def _names_store(settings: Mapping[str, str]) -> bool:

@@ -15,13 +15,14 @@ def unserved_uses(cluster: Cluster, blocking: bool, deadline: Deadline) -> tuple
     found = served_groups(cluster, GroupSelection(kinds=(SHARE, STREAMS)), deadline)
     active = [group for group in found.groups if group.state.lower() not in IDLE_STATES]
     uses = [
+        f"logctl's engine does not serve {kind} groups, so "
         f"the members of these {kind} groups would stop working: {listed(names, 5)}"
         for kind in (SHARE, STREAMS)
         if (names := [group.name for group in active if group.kind.lower() == kind])
     ]
     if uses and not blocking:
         raise Declined(
-            f"with logctl's engine {'; '.join(uses)}",
+            "; ".join(uses),
             "stop those clients first, or add --blocking to accept the effects",
         )
     unread = [f"share and streams groups of {source} could not be listed" for source in found.failures]

@@ -24,6 +24,7 @@ from typing import Any, Final, NamedTuple
 from logctl.admin.changes.operation import Change, Plan, Risk, Step, Undo
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
 from logctl.admin.nodes.quorum import Quorum, QuorumReplica, describe_quorum
+from logctl.admin.wording import counted
 from logctl.client.capabilities import need
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster, refusal
@@ -196,13 +197,14 @@ def refuse_minority(quorum: Mapping[str, Any], node_id: int) -> None:
         raise Declined(
             f"without node {node_id} the quorum would lose its majority: it needs {needed} of {len(rest)} voters "
             f"alive and has {len(alive)}; down or lagging: {gone}",
-            f"start node {gone} first, or remove that voter instead",
+            f"first start the down or lagging voters ({gone}), or remove one of those voters instead",
         )
 
 
 def _warnings(quorum: Mapping[str, Any], follower: Mapping[str, Any]) -> tuple[str, ...]:
     behind = follower["behind_records"] or 0
-    late = (f"node {follower['node_id']} is {behind} records behind, and must catch up first",) if behind > 1000 else ()
+    sentence = f"node {follower['node_id']} is {behind} metadata records behind, and must catch up to become a voter"
+    late = (sentence,) if behind > 1000 else ()
     return (*late, *tolerance(len(quorum["voters"]) + 1))
 
 
@@ -231,9 +233,9 @@ def tolerance(voters: int) -> tuple[str, ...]:
     if voters == 1:
         return ("one voter is left: while that voter is down, the cluster's metadata cannot change",)
     if voters % 2 == 0:
-        fewer = "no voter may" if may_fail == 0 else f"{may_fail} may"
-        needs = f"the quorum needs {voters // 2 + 1} of {voters} voters"
-        return (f"{needs}: {fewer} fail, the same as with a quorum of {voters - 1}",)
+        tolerated = "no voter" if may_fail == 0 else counted(may_fail, "voter")
+        needs = f"the metadata quorum needs {voters // 2 + 1} of {voters} voters"
+        return (f"{needs}: {tolerated} may fail, the same as in a quorum of {counted(voters - 1, 'voter')}",)
     return ()
 
 

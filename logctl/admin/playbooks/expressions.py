@@ -23,7 +23,7 @@ LONGEST: Final = 2000
 """Characters of one expression."""
 _MACRO: Final = re.compile(r"\.\s*(?:all|exists|exists_one|map|filter)\s*\(\s*([A-Za-z_]\w*)\s*,")
 _COLUMN: Final = re.compile(r"<input>:(\d+):(\d+): (?:Syntax error: )?(.*)")
-_HINT: Final = "expressions are written in CEL: size(topics) > 3 && broker.rack == 'a'"
+_HINT: Final = "write expressions in CEL (Common Expression Language), as in size(topics) > 3 && broker.rack == 'a'"
 
 
 class Expression(NamedTuple):
@@ -61,7 +61,7 @@ def expression(text: str, where: str = "") -> Expression:
     try:
         names = _program(text).variables()
     except (RuntimeError, ValueError) as error:
-        raise UsageError(f"`{text}` is not an expression: {_syntax(str(error))}", _HINT) from None
+        raise UsageError(f"`{text}` is not a valid expression: {_syntax(str(error))}", _HINT) from None
     return Expression(text, frozenset(names) - set(_MACRO.findall(text)), where)
 
 
@@ -91,7 +91,7 @@ def _syntax(said: str) -> str:
 
 def _reason(error: Exception) -> str:
     said = str(error).splitlines()[0].partition(". ")[0]
-    return f"there is no {said}" if isinstance(error, KeyError) else said
+    return f"there is no field or key {said}" if isinstance(error, KeyError) else said
 
 
 # -- text with expressions in it ---------------------------------------------------------------------------------------
@@ -153,7 +153,7 @@ def _end(text: str, begin: int) -> int:
                 return at
             depth -= 1
     raise UsageError(
-        f"`{text}` has an unclosed expression", "close the expression with }, or write $${ for the text ${"
+        f"`{text}` has an unclosed expression", "close the expression with }, or write $${ for a literal ${"
     )
 
 

@@ -31,7 +31,7 @@ class InvalidPlaybook(UsageError):
 
     def __init__(self, faults: Sequence[UsageError]) -> None:
         first = faults[0]
-        more = f"; {len(faults) - 1} more: `logctl playbook lint` shows all errors" if len(faults) > 1 else ""
+        more = f"; `logctl playbook lint` shows all {len(faults)} errors" if len(faults) > 1 else ""
         super().__init__(f"{first.message}{more}", first.hint)
         self.faults = tuple(faults)
 

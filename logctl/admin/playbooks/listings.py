@@ -89,7 +89,7 @@ def shown(playbook: Playbook) -> ShownPlaybook:
 
 
 class PlannedStepItem(TypedDict):
-    name: Annotated[str, "the step's number; in a loop, LOOP_STEP.VARIABLE=VALUE.INNER_STEP, as in 3.broker=2.1"]
+    name: Annotated[str, "the step's number; in a loop, 3.broker=2.1 means step 3, broker 2, inner step 1"]
     title: str
     state: Annotated[str, "the step's state in the plan, such as 'changes', 'nothing to do', 'skipped' or 'refused'"]
     risk: Annotated[str, "the step's risk: safe, disruptive or destructive"]

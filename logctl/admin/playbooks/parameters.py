@@ -76,7 +76,8 @@ def converted(parameter: PlaybookParameter, given: Any) -> Any:
     """The value in the parameter's type. Raises UsageError."""
     value = TYPES[parameter.type].read(parameter.name, given, parameter.description)
     if parameter.choices and value not in parameter.choices:
-        raise UsageError(f"{parameter.name}: {value!r} is not one of {', '.join(map(str, parameter.choices))}")
+        choices = ", ".join(map(str, parameter.choices))
+        raise UsageError(f"parameter {parameter.name}: {value!r} is not one of {choices}")
     return value
 
 
@@ -86,14 +87,14 @@ def values_of(playbook: Playbook, given: Mapping[str, Any]) -> dict[str, Any]:
     for name in given:
         if name not in known:
             there = f"valid parameters: {', '.join(known)}" if known else "the playbook has no parameters"
-            raise UsageError(f"{playbook.name} has no parameter {name!r}", there)
+            raise UsageError(f"playbook {playbook.name} has no parameter {name!r}", there)
     values: dict[str, Any] = {}
     for parameter in playbook.parameters:
         if given.get(parameter.name) is not None:
             values[parameter.name] = converted(parameter, given[parameter.name])
         elif parameter.required:
             raise UsageError(
-                f"{playbook.name} needs the parameter {parameter.name}: {parameter.description}",
+                f"playbook {playbook.name} needs the parameter {parameter.name}: {parameter.description}",
                 f"add -p {parameter.name}=VALUE",
             )
         else:

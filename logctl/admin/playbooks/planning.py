@@ -161,7 +161,8 @@ class PlaybookPlanner:
         behind = self._unforeseen or self._projected
         try:
             if unknown := variables.unknown_in(read):
-                yield self._later(step, key, title, variables, f"the step depends on {', '.join(unknown)}")
+                reason = f"the step depends on variables that earlier steps have not set yet: {', '.join(unknown)}"
+                yield self._later(step, key, title, variables, reason)
                 return
             title = shown(variables.filled(step.title, self._session))
             if step.when is not None and not started and not variables.truth(step.when, self._session):
@@ -173,7 +174,8 @@ class PlaybookPlanner:
         except LogctlError as error:
             if behind and variables.reads_cluster(read) and not self._session.deadline.cancelled:
                 self._session.deadline.renew()
-                yield self._later(step, key, title, variables, _depends(behind, key), f"it may fail: {error.message}")
+                may_fail = f"the step may fail: {error.message}"
+                yield self._later(step, key, title, variables, _depends(behind, key), may_fail)
             elif isinstance(error, Unreachable | DeadlineExceeded):
                 raise
             else:
@@ -182,7 +184,8 @@ class PlaybookPlanner:
     def _skipped(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
         assert step.when is not None
         if (self._unforeseen or self._projected) and variables.reads_cluster(step.when):
-            return self._later(step, key, title, variables, f"only if {step.when.text} is true by then")
+            reason = f"the step runs only if {step.when.text} is true when the step is reached"
+            return self._later(step, key, title, variables, reason)
         if step.register:
             variables.values[step.register] = skipped_value(step)
         return PlannedStep(key, title, SKIPPED, (f"{step.when.text} is false",))
@@ -195,7 +198,7 @@ class PlaybookPlanner:
         if not items and behind:
             yield self._later(step, key, f"each {loop.noun}", variables, _depends(behind, key))
         elif not items:
-            yield PlannedStep(key, f"each {loop.noun}", NOTHING, (f"no {loop.noun} matches the loop",))
+            yield PlannedStep(key, f"each {loop.noun}", NOTHING, (f"the `for_each` loop selects no {loop.noun}",))
         for item in items:
             inner = variables.inside(loop.variable, item, is_forecast=bool(behind))
             yield from self._steps(loop.steps, f"{key}.{item_name(loop.noun, item)}.", inner)
@@ -229,7 +232,7 @@ class PlaybookPlanner:
     def _check(
         self, step: PlaybookStep, act: CheckAct, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
-        waits = f"waits {duration_text(int(act.deadline_s * 1000))} at most for " if act.deadline_s else ""
+        waits = f"waits up to {duration_text(int(act.deadline_s * 1000))} for the condition " if act.deadline_s else ""
         behind = self._unforeseen or self._projected
         if act.question is not None and (behind or waits):
             return self._question_later(key, title, f"{waits}{act.condition.text}", bool(waits))
@@ -238,7 +241,7 @@ class PlaybookPlanner:
         if behind and variables.reads_cluster(act.condition):
             if waits:
                 self._unforeseen = key
-            moment = "behind the step's gate" if behind == key else f"after step {behind}"
+            moment = "after the step's health checks" if behind == key else f"after step {behind}"
             return PlannedStep(key, title, CHECKED, (f"{waits}{act.condition.text}, evaluated {moment}",))
         state = "holds now" if holds else "does not hold now"
         if not holds and waits:
@@ -289,7 +292,7 @@ class PlaybookPlanner:
             return ()
         if self._projected and (isinstance(operation, Unresolved) or self.projection.affects(operation.wants())):
             return (_depends(self._unforeseen or self._projected, key),)  # the error may describe the projection
-        at_present = f"at present it would be refused: {error.message}"
+        at_present = f"at present the step would be refused: {error.message}"
         if self._unforeseen:
             return _depends(self._unforeseen, key), at_present
         may_fail = step.on_failure == CONTINUE or (step.retries and can_retry(error))
@@ -320,7 +323,7 @@ class PlaybookPlanner:
 
 def _as_forecast(planned: PlannedStep, plan: Plan) -> PlannedStep:
     warnings = tuple(f"forecast for step {planned.key}: {warning}" for warning in plan.warnings)
-    sentences = (*planned.sentences, "this is a forecast: the step is planned again when it is reached")
+    sentences = (*planned.sentences, "this plan is a forecast: the step is planned again when it is reached")
     return planned._replace(sentences=sentences, plan=plan._replace(warnings=warnings))
 
 
@@ -332,7 +335,9 @@ def _with_retries(planned: PlannedStep, step: PlaybookStep) -> PlannedStep:
 
 
 def _depends(earlier_key: str, key: str) -> str:
-    return "the step depends on its gate" if earlier_key == key else f"the step depends on step {earlier_key}"
+    if earlier_key == key:
+        return "the step depends on the health checks in its `gate`"
+    return f"the step depends on the outcome of step {earlier_key}"
 
 
 def refuse_other_context(session: Session, playbook: Playbook) -> None:

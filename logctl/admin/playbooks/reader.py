@@ -131,7 +131,7 @@ class _Reader:
             with self._collecting():
                 if not _VARIABLE.fullmatch(name) or name in (*_RESERVED, "value"):
                     if _VARIABLE.fullmatch(name):
-                        field.refuse(f"{name} is a reserved name in expressions", "choose another name")
+                        field.refuse(f"the parameter name {name} is reserved in expressions", "choose another name")
                     field.refuse(f"{name!r} is not a valid parameter name", "use lowercase letters, digits and _")
                 found.append(_parameter(name, field, [one.name for one in found]))
         return tuple(found)
@@ -154,16 +154,16 @@ class _Reader:
         named = given.table()
         kinds = [kind for kind in STEP_KINDS if kind in named]
         if len(kinds) != 1:
-            said = "has none of" if not kinds else "can have only one of"
+            said = "needs one of the fields" if not kinds else "can have only one of the fields"
             given.refuse(
                 f"a step {said} {', '.join(kinds or STEP_KINDS)}",
                 "give exactly one of these fields to set the step's action",
             )
         kind = STEP_KINDS[kinds[0]]
-        fields = given.table((*COMMON_FIELDS, kinds[0], *kind.fields), f"a step with {kinds[0]}")
+        fields = given.table((*COMMON_FIELDS, kinds[0], *kind.fields), f"a step with `{kinds[0]}`")
         for needed in kind.needs:
             if needed not in fields:
-                given.refuse(f"a step with {kinds[0]} needs the field {needed}")
+                given.refuse(f"a step with `{kinds[0]}` needs the field `{needed}`")
         act = kind.read(self, fields[kinds[0]], fields, scope)
         register = _variable(fields["register"]) if "register" in fields else ""
         if register in scope.names:
@@ -220,7 +220,7 @@ class _Reader:
         noun = given.one_of(tuple(ORDERS))
         variable = _variable(fields["as"]) if "as" in fields else noun
         if variable in scope.names:
-            given.refuse(f"variable {variable} is already defined", "give another name with `as`")
+            given.refuse(f"variable {variable} is already defined", "give the loop variable another name with `as`")
         inside = scope.plus(variable, f"{noun}s")
         order = fields["order"].one_of(tuple(ORDERS[noun])) if "order" in fields else next(iter(ORDERS[noun]))
         where = _condition(fields["where"], inside) if "where" in fields else None
@@ -293,7 +293,8 @@ def _parameter(name: str, given: PlaybookField, before: list[str]) -> PlaybookPa
     for written in ("default", "choices"):
         if kind == SECRET and written in fields and fields[written].value() is not None:
             fields[written].refuse(
-                f"a secret parameter cannot have `{written}`: the journal stores the playbook's text",
+                f"a secret parameter cannot have `{written}`: the secret would be written to the audit journal "
+                "with the playbook's text",
                 "remove the field",
             )
     if "choices" in fields:
@@ -362,14 +363,15 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
         if isinstance(piece, Expression):
             _check_names(piece, field, scope)
             for name in sorted(piece.names & scope.secrets):
-                hint = "use secrets only in `run` and conditions; give a logctl command env:NAME or file:PATH"
-                field.refuse(f"{name} is a secret, but the field's value would be shown and kept in the journal", hint)
+                hint = "use secrets only in `run` and conditions; in a `change` step, write env:NAME or file:PATH"
+                exposed = "this field's value is shown and kept in the audit journal"
+                field.refuse(f"{name} is a secret, and cannot be used here: {exposed}", hint)
     return found
 
 
 def _question(field: PlaybookField, scope: _Scope) -> SqlQuestion:
     if ROWS in scope.names:
-        field.refuse(f"variable {ROWS} is already defined", f"rename the variable: the result of sql is called {ROWS}")
+        field.refuse(f"variable {ROWS} is already defined", f"rename the variable: {ROWS} holds the result of `sql`")
     text = _text(field, scope)
     try:
         return read_question(text)
@@ -398,7 +400,8 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
     for name, fact in scope.alike.items():
         for attribute in re.findall(rf"(?<![\w.]){name}\.(\w+)(?!\s*\()", found.text):
             if attribute not in fields_of(fact):
-                field.refuse(f"{name} has no field {attribute}", f"valid fields: {', '.join(fields_of(fact))}")
+                valid = f"valid fields: {', '.join(fields_of(fact))}"
+                field.refuse(f"variable {name} has no field {attribute}", valid)
 
 
 def _matching(field: PlaybookField, form: re.Pattern[str], expected: str) -> str:

@@ -68,7 +68,7 @@ class InventoryAccess:
         if self._nodes is None:
             if self._context is None:
                 raise UsageError(
-                    "steps on other machines need the inventory of a context, and no context is in use",
+                    "playbook steps on other machines need a context's inventory of machines, and no context is in use",
                     "name the context with -C; docs/remote.md describes inventories",
                 )
             self._nodes = RemoteNodes(inventory(self._context)[1], self._ask, warn=self._warn)

@@ -30,11 +30,11 @@ def read_retries(fields: Mapping[str, PlaybookField], act: Act) -> tuple[int, fl
 def _objection(act: Act) -> tuple[str, str] | None:
     """Why the step cannot be retried, with a hint."""
     if isinstance(act, CheckAct):
-        return "a condition cannot have retries", "use `until` with a `deadline` to wait for the condition"
+        return "a `check` or `until` step cannot have retries", "use `until` with a `deadline` to wait for a condition"
     if isinstance(act, LoopAct):
         return "a loop cannot have retries", "set retries on the steps of the loop"
     if not isinstance(act, ChangeAct | RemoteAct):
-        return "retries have no effect on an approval or a report", "remove the field"
+        return "retries have no effect on an `approve` or `tell` step", "remove the field"
     name = f"{act.noun} {act.verb}" if isinstance(act, ChangeAct) else f"service: {act.arguments.get('action')}"
     if restarts_nodes(act) or name == "service: restart":
         message = f"`{name}` cannot have retries: another attempt could stop a node that is still recovering"

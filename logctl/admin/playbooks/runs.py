@@ -119,7 +119,7 @@ class PlaybookRuns(NamedTuple):
                 f"{wanted!r} matches several run ids: {', '.join(one.run_id for one in found[:5])}",
                 "give the whole id of the playbook run",
             )
-        raise UsageError(f"the journal has no playbook run {wanted!r}", "see `logctl playbook history`")
+        raise UsageError(f"the audit journal has no playbook run {wanted!r}", "see `logctl playbook history`")
 
 
 def read_runs(journal: Journal) -> PlaybookRuns:

@@ -53,7 +53,9 @@ def read_question(template: Template | str) -> SqlQuestion:
             texts[-1] += piece
         outline += _STAND_IN if isinstance(piece, Expression) else piece
     if len(split_statements(outline)) != 1 or not is_question(outline):
-        raise UsageError("sql must be one SELECT without EMIT", "run other statements with `change: query apply`")
+        raise UsageError(
+            "the field `sql` must be one SELECT without EMIT", "run other statements with `change: query apply`"
+        )
     return SqlQuestion(tuple(texts), tuple(values), tuple(_quote_at(outline, start) for start in starts))
 
 
@@ -63,8 +65,8 @@ def _quote_at(outline: str, position: int) -> str:
         return ""
     if around[:1] not in ("'", '"', "`"):
         raise UsageError(
-            "sql has a ${...} in a comment, or in a text that is quoted with E'...' or $$",
-            "use plain quotes, or write $${ for the text ${",
+            "the field `sql` cannot have ${...} in a comment, or in a string quoted with E'...' or $$",
+            "use plain quotes, or write $${ for a literal ${",
         )
     return around[0]
 
@@ -96,7 +98,7 @@ def question_rows(session: Session, text: str) -> list[dict[str, Any]]:
             rows += batch
             if len(rows) > ROWS_MAX:
                 raise OperationFailed(
-                    f"the result of sql has more than {ROWS_MAX:,} rows", "aggregate the rows, or add a LIMIT"
+                    f"the `sql` query returns more than {ROWS_MAX:,} rows", "aggregate the rows, or add a LIMIT"
                 )
     if session.deadline.cancelled:
         raise Cancelled("the playbook run was cancelled during a SQL query")

@@ -132,7 +132,7 @@ class _TemporalType(TypeCodec):
         if isinstance(value, str):
             number, rest = divmod(self._since_epoch(value), self._unit)
             if rest or _BELOW_MICROSECONDS.search(value):
-                raise DataMisfit(f"{codec.shown(value)} is more precise than {self._logical}")
+                raise DataMisfit(f"{codec.shown(value)} is more precise than the type {self._logical} allows")
             value = number
         self._base.write(writer, value)
 

@@ -35,7 +35,7 @@ class _Walk:
     def spend(self, values: int, characters: int = 0) -> None:
         self._budget -= values * _VALUE_COST + characters
         if self._budget < 0:
-            raise DataMisfit("the data expands to too many values")
+            raise DataMisfit("the data expands to more values than logctl's safety limit allows")
 
     def enter(self) -> None:
         self._depth += 1
@@ -61,7 +61,7 @@ class AvroReader(_Walk):
 
     def take(self, size: int) -> bytes:
         if not 0 <= size <= len(self.data) - self.position:
-            raise DataMisfit("a length is negative" if size < 0 else "the data ends too early")
+            raise DataMisfit("an encoded length is negative" if size < 0 else "the data ends too early")
         self.position += size
         return self.data[self.position - size : self.position]
 
@@ -188,7 +188,7 @@ class FloatingType(TypeCodec):
         try:
             writer.data += self._layout.pack(value)
         except OverflowError:
-            raise DataMisfit("the default is too large for a float") from None
+            raise DataMisfit("the field's default value is too large for a float") from None
 
     def has_kind(self, value: Any) -> bool:
         return codec.is_number(value) or (isinstance(value, str) and value in codec.NOT_FINITE)
@@ -238,7 +238,7 @@ class BytesType(TypeCodec):
         elif isinstance(value, str) and max(value, default="") <= "\xff":
             self.write_bytes(writer, value.encode("latin-1"))
         else:
-            raise expected("a default of Latin-1 characters", value)
+            raise expected("a default value of Latin-1 characters", value)
 
 
 class EnumType(TypeCodec):

@@ -127,7 +127,7 @@ class TopicScan(NamedTuple):
     def check(self) -> None:
         """Raises Cancelled, and TopicRecreated by the metadata that was read last."""
         if self.deadline.cancelled:
-            raise Cancelled("reading was stopped")
+            raise Cancelled(f"reading topic {self.topic} was cancelled")
         if self.topic_id is not None and self.cluster.topic_ids.get(self.topic) != self.topic_id:
             raise TopicRecreated(f"topic {self.topic} was deleted and created again")
         self.deadline.renew()
@@ -183,7 +183,7 @@ def _why_missing(offset: int, held: Range, records: Sequence[BrowsedRecord]) -> 
     if offset >= held.end:
         return f"offset {offset:,} is not written yet"
     reason = "was deleted" if offset < held.first else "was compacted away or is a transaction marker"
-    following = f"next is {records[0].record.offset:,}" if records else "no record follows"
+    following = f"next offset: {records[0].record.offset:,}" if records else "no record follows"
     return f"offset {offset:,} {reason}; {following}"
 
 

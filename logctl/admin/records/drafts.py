@@ -24,7 +24,7 @@ EDITED_BYTES_MAX: Final = 64 << 10
 _DEPTH_MAX: Final = 40
 _HEX_SUFFIX: Final = ":hex"
 _LINE_SEPARATORS: Final = re.compile("[\u2028\u2029]")
-HEADER_FORMS: Final = "name=text, name:hex=00ff, or name alone for null"
+HEADER_FORMS: Final = "name=text, name:hex=00ff, or name alone for a null value"
 
 
 def form_of(data: bytes | None, *, one_line: bool = False) -> str:
@@ -105,7 +105,7 @@ def _compact(text: str) -> str:
     except json.JSONDecodeError as error:
         raise ValueError(f"{error.msg.lower()} (line {error.lineno}, column {error.colno})") from None
     except RecursionError:
-        raise ValueError("it is nested too deeply") from None
+        raise ValueError("the data is nested too deeply") from None
     lines = json_lines(text, keep_escapes=True)
     return "".join(f"{name and f'{name}:'}{value}{comma}" for _, name, value, comma in lines)
 

@@ -81,10 +81,11 @@ class PartEncoder:
         try:
             encoder = self._chosen or PayloadEncoder(self._schemas(), SchemaChoice(id=schema_id))
         except UnusableSchema as error:
-            hint = "the ids of another registry do not apply here: give --encode or --encode-key"
+            hint = "if the schema id comes from another registry, choose a schema with --encode or --encode-key"
             raise UsageError(f"line {number}: {error.message}", hint) from None
         if not data:
-            raise UsageError(f"line {number}: the {self._part} is empty", "to write it as null, give --null-value ''")
+            hint = f"to write an empty {self._part} as null, give --null-value ''"
+            raise UsageError(f"line {number}: the {self._part} is empty, but encoding with a schema needs JSON", hint)
         try:
             return encoder.encode(data, getattr(data, "message", ""))
         except ValueError as error:

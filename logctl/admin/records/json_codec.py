@@ -78,7 +78,7 @@ class _ExactFloat(float):
     def __init__(self, text: str) -> None:
         is_zero = not text.lower().partition("e")[0].strip("-0.")
         if len(text) > _NUMBER_CHARACTERS_MAX or not math.isfinite(self) or bool(self) == is_zero:
-            raise ValueError(f"the number {shortened(text)} is beyond the range that can be validated")
+            raise ValueError(f"the number {shortened(text)} is too large, too small or too long to validate")
         self._text = "0" if is_zero else text
 
     def __truediv__(self, divisor: Any) -> Any:
@@ -101,7 +101,7 @@ def _validate(schema: Any, data: bytes) -> None:
         except (ValueError, RecursionError):
             raise
         except Exception as error:  # an unresolved reference or an invalid pattern: no common class
-            raise ValueError(f"the schema cannot be applied: {shortened(str(error), 200)}") from None
+            raise ValueError(f"the JSON schema cannot be applied: {shortened(str(error), 200)}") from None
         if first is not None:
             found = best_match([first])
             reason = found.message if len(found.message) <= 200 else f"{found.message[:60]}...{found.message[-140:]}"
@@ -111,7 +111,7 @@ def _validate(schema: Any, data: bytes) -> None:
 @contextmanager
 def _cpu_limit(limit_s: float) -> Iterator[None]:
     def expire(*_: object) -> None:
-        raise ValueError(f"the validation was stopped after {limit_s:.0f} s of CPU time")
+        raise ValueError(f"the JSON Schema validation was stopped after {limit_s:.0f} s of CPU time")
 
     before = signal.signal(signal.SIGVTALRM, expire)
     signal.setitimer(signal.ITIMER_VIRTUAL, limit_s, 0.1)
@@ -132,7 +132,8 @@ def _validate_in_process(schema: Schema, data: bytes) -> None:
     request = json.dumps([schemas, data.decode()]).encode()
     done = subprocess.run([sys.executable, "-P", "-m", __name__], input=request, capture_output=True, check=False)
     if done.returncode:
-        raise ValueError(json.loads(done.stdout or "null") or f"the validation failed with exit code {done.returncode}")
+        crash = f"the JSON Schema validation process ended with exit code {done.returncode}"
+        raise ValueError(json.loads(done.stdout or "null") or crash)
 
 
 def _main() -> None:

@@ -110,7 +110,9 @@ def _checked_size(path: Path, position: int, head: bytes) -> int:
     """Of the batch that begins so. Raises UsageError for what is no batch of format 2."""
     size = int(_LENGTH.unpack_from(head, 8)[0]) + LENGTH_PREFIX_BYTES
     if head[16] != MAGIC:
-        raise UsageError(f"{path}: record format {head[16]} at position {position}; only format {MAGIC} can be read")
+        raise UsageError(
+            f"{path}: the batch at position {position} has record format {head[16]}; only format {MAGIC} can be read"
+        )
     if size < HEADER_BYTES:
         raise UsageError(
             f"{path}: the batch at position {position} is corrupt: its stated size, {size} bytes, is less than a "

@@ -31,7 +31,7 @@ class ProtobufCodec:
         self._field_names = _field_names(self._pool, files)
         self._indexes = dict(_messages(self._file.package, self._file.message_type, ()))
         if max((len(name) for proto in files.values() for name in _names(proto)), default=0) > _NAME_CHARACTERS_MAX:
-            raise ValueError(f"the Protobuf schema has a name of more than {_NAME_CHARACTERS_MAX} characters")
+            raise ValueError(f"the Protobuf schema defines a name longer than {_NAME_CHARACTERS_MAX} characters")
 
     def message_named(self, name: str) -> str:
         """The full name for a name that may lack its beginning; the first message for an empty name."""
@@ -41,7 +41,7 @@ class ProtobufCodec:
         found = found if name else list(self._indexes)[:1]
         if len(found) == 1:
             return found[0]
-        problem = "has several messages" if found else "has no message"
+        problem = "has several messages named" if found else "has no message"
         known = shortened(", ".join(found or self._indexes), 300) or "none"
         raise ValueError(f"the schema {problem} {shortened(name)}; choose from: {known}")
 

@@ -179,9 +179,9 @@ def _any(descriptor: Any, value: dict[str, Any], depth: int) -> dict[str, Any]:
     try:
         packed = descriptor.file.pool.FindMessageTypeByName(codec.utf8(url).decode().rpartition("/")[2])
     except (KeyError, DataMisfit):
-        raise expected("the URL of a message of the schema or its imports", url).within("@type") from None
+        raise expected("the type URL of a message that the schema defines or imports", url).within("@type") from None
     if packed.full_name not in (*_TEXTS, _ANY) and packed.file.name not in (_STRUCT_FILE, _WRAPPERS_FILE):
         return {"@type": url, **checked_message(packed, fields, depth + 1)}
     if fields.keys() != {"value"}:
-        raise DataMisfit(f"an Any with a {packed.name} has the fields @type and value, and no others")
+        raise DataMisfit(f"a Protobuf Any that holds a {packed.name} must have only the fields @type and value")
     return {"@type": url, "value": checked_message(packed, fields["value"], depth + 1)}

@@ -165,7 +165,7 @@ def _take(
             try:
                 _read(one, answer)
             except WireError as error:
-                unreadable = OperationFailed(f"{_where(place)}, offset {one.reached}: cannot be read: {error}")
+                unreadable = OperationFailed(f"{_where(place)} cannot be read at offset {one.reached}: {error}")
                 seen.failures[place] = unreadable
                 del pending[place]
 

@@ -42,9 +42,9 @@ def _protobuf(data: bytes, message: str) -> Codec:
     try:
         files = list(FileDescriptorSet.FromString(data).file)
     except DecodeError:
-        raise ValueError("the file is neither an Avro schema nor compiled by protoc --descriptor_set_out") from None
+        raise ValueError("the file is neither an Avro schema nor output of protoc --descriptor_set_out") from None
     if not files or not (message or files[-1].message_type):
-        raise ValueError("the schema has no messages")
+        raise ValueError("the schema defines no Protobuf message")
     name = message or f"{files[-1].package}.{files[-1].message_type[0].name}".removeprefix(".")
     try:
         return ProtobufCodec(_pool(files).FindMessageTypeByName(name).file, name)
@@ -74,7 +74,7 @@ def _pool(files: Sequence[Any]) -> Any:
                 add(dependency.name)
             pool.AddSerializedFile(module.DESCRIPTOR.serialized_pb)
         else:
-            raise ValueError(f"the schema imports {name}, which is missing")
+            raise ValueError(f"the schema imports {name}, which the descriptor set lacks; use protoc --include_imports")
 
     try:
         for file in files:

@@ -30,4 +30,4 @@ def write_record(
     producer.flush()
     for number, (offset, _) in producer.tally.offsets.items():
         return number, offset
-    raise OperationFailed("; ".join(producer.tally.failures) or "the record was not acknowledged")
+    raise OperationFailed("; ".join(producer.tally.failures) or "the broker did not acknowledge the record")

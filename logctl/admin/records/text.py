@@ -177,7 +177,7 @@ def _number_of(item: Mapping[str, Any], name: str, number: int, missing: int) ->
         return missing
     written = getattr(value, "encoded_json", "")
     if len(written) > 20 or not _WHOLE.fullmatch(written) or not -1 <= int(written) < 1 << 63:
-        raise UsageError(f"line {number}: {name} is not a whole number from -1 to 2^63-1")
+        raise UsageError(f"line {number}: the field {name!r} is not a whole number from -1 to 2^63-1")
     return int(written)
 
 
@@ -185,11 +185,11 @@ def _part_of(item: Mapping[str, Any], name: str, number: int, is_encoded: bool) 
     schema_id, message = _number_of(item, f"{name}_schema_id", number, -1), item.get(f"{name}_message")
     if not is_encoded and schema_id < 0:
         if message is not None or item.get(f"{name}_schema_id") is not None:
-            raise UsageError(f"line {number}: {name}_schema_id must be the number of a schema in the registry")
+            raise UsageError(f"line {number}: {name}_schema_id must be the id of a schema in the registry")
         return _bytes_of(item, name, number)
     if item.get(f"{name}_encoding") is not None:
-        hint = f"a schema encodes JSON; stored bytes are written without {name}_schema_id and without schema options"
-        raise UsageError(f"line {number}: the {name} has {name}_encoding, and cannot be encoded with a schema", hint)
+        hint = f"give the {name} as JSON, or omit {name}_schema_id and the schema options to write the bytes unchanged"
+        raise UsageError(f"line {number}: the field {name}_encoding cannot be combined with a schema", hint)
     if not isinstance(message, str | None):
         raise UsageError(f"line {number}: {name}_message must be the name of a Protobuf message")
     if name not in item or (item[name] is None and schema_id < 0):
@@ -210,7 +210,7 @@ def _bytes_of(item: Mapping[str, Any], name: str, number: int) -> bytes | None:
     try:
         return decode(value)
     except ValueError as error:
-        raise UsageError(f"line {number}: {name} is not {encoding}: {error}") from None
+        raise UsageError(f"line {number}: the {name} is not valid {encoding}: {error}") from None
 
 
 def _json_of(value: Any) -> bytes:
@@ -365,7 +365,7 @@ def template(text: str, null: bytes = b"", forms: Forms = _AS_THEY_ARE) -> Batch
             pieces.append(_ESCAPES.get(escape, b"\\" + escape.encode()))
         elif lone is not None:
             raise UsageError(
-                f"the template {text!r} ends in the middle of a field or escape",
+                f"the output template {text!r} ends in the middle of a field or escape",
                 "add the missing letter, as in %s or \\n, or double the last character to print it",
             )
         else:
@@ -397,7 +397,7 @@ def _field(letter: str, text: str, null: bytes, forms: Forms) -> bytes | _Column
     }
     if letter not in fields:
         known = " ".join(f"%{name}" for name in fields)
-        raise UsageError(f"%{letter} in the template {text!r} is not a field", f"the fields are {known}")
+        raise UsageError(f"%{letter} in the output template {text!r} is not a field", f"the fields are {known}")
     return fields[letter]
 
 

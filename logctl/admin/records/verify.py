@@ -155,9 +155,10 @@ class PartitionCheck:
                 what = f"offsets {expected} to {base - 1} are missing, and the topic is not compacted"
                 self._find(expected, "gap", what)
         elif base < expected and not begins_inside:
-            self._find(base, "overlap", f"a batch begins at offset {base}, but earlier batches reach {expected - 1}")
+            what = f"a batch begins at offset {base}, but earlier batches reach offset {expected - 1}"
+            self._find(base, "overlap", what)
         if header.leader_epoch < self._epoch:
-            what = f"leader epoch {header.leader_epoch} comes after the higher epoch {self._epoch}"
+            what = f"a batch has leader epoch {header.leader_epoch}, but an earlier batch has epoch {self._epoch}"
             self._find(base, "epoch", what)
         self._epoch = max(self._epoch, header.leader_epoch)
         self._expected = max(expected, header.last_offset + 1)
@@ -192,7 +193,7 @@ class PartitionCheck:
                 self._newest_ms = record.timestamp
         newest = max((record.timestamp for record in records), default=header.max_timestamp)
         if newest != header.max_timestamp and not self._compacted:
-            what = f"the batch header has max timestamp {header.max_timestamp}, but the newest record has {newest}"
+            what = f"the batch header has max timestamp {header.max_timestamp}, but the records' maximum is {newest}"
             self._find(header.base_offset, "timestamp", what, wrong=False)
 
     # -- producers ---------------------------------------------------------------------------------------------------
@@ -222,7 +223,7 @@ class PartitionCheck:
             self._find(header.base_offset, "duplicate", what)
         elif not self._compacted:
             count = (first - expected) % _SEQUENCES
-            what = f"{who} wrote sequence number {first} where {expected} was due: {count} records are missing"
+            what = f"{who} wrote sequence number {first} instead of {expected}: {count} records are missing"
             self._find(header.base_offset, "sequence", what)
 
     def _check_control(self, header: BatchHeader, batch: memoryview, records: list[Record] | None) -> None:
@@ -234,7 +235,7 @@ class PartitionCheck:
             self._find(header.base_offset, "control", error.message)
             return
         if len(records) != 1 and kind in (CONTROL_ABORT, CONTROL_COMMIT):
-            self._find(header.base_offset, "control", f"a transaction marker has {len(records)} records")
+            self._find(header.base_offset, "control", f"a transaction marker has {len(records)} records instead of 1")
         elif not 0 <= kind <= CONTROL_KRAFT_VOTERS:
             self._find(header.base_offset, "control", f"a control record has the unknown type {kind}")
         elif kind in (CONTROL_ABORT, CONTROL_COMMIT):

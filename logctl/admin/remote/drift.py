@@ -47,7 +47,8 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
     if found.failures and not found.machines:
         raise next(iter(found.failures.values()))
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
-    empty = f"{', '.join(found.machines)}: as in the inventory" if found.machines else "no machine has a node_id"
+    checked = ", ".join(found.machines)
+    empty = f"{checked}: no difference from the inventory" if checked else "no machine of the inventory has a node_id"
     return DRIFT.view(items)._replace(errors=found.failures, empty=empty)
 
 

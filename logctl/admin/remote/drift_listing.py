@@ -10,13 +10,15 @@ from logctl.admin.listings.listing import Listing
 
 class MachineDifference(TypedDict):
     node: Annotated[str, "name of the machine in the inventory"]
-    file: Annotated[str, "the file that differs: settings, unit, or directory for an unformatted log directory"]
-    path: Annotated[str, "path of the file on the machine"]
-    line: Annotated[int | None, "number of the line in the machine's file; null if the file lacks the line"]
-    name: Annotated[str, "the setting, unit entry or directory; also 'engine', and '(file)' for a missing file"]
-    machine: Annotated[str | None, "the value on the machine, without secrets; null if the machine lacks the line"]
-    inventory: Annotated[str | None, "the value that follows from the inventory; null if the inventory gives none"]
-    applied: Annotated[bool, "whether `logctl node install` would write the inventory's value"]
+    file: Annotated[str, "what differs: 'settings' file, systemd 'unit', or an unformatted log 'directory'"]
+    path: Annotated[str, "path of the differing file on the machine"]
+    line: Annotated[int | None, "number of the differing line in the machine's file; null if the file lacks the line"]
+    name: Annotated[
+        str, "the setting, systemd unit entry or log directory that differs, or 'engine'; '(file)' for a missing file"
+    ]
+    machine: Annotated[str | None, "the setting's value on the machine, with secrets masked; null if not set there"]
+    inventory: Annotated[str | None, "the setting's value according to the inventory; null if it gives none"]
+    applied: Annotated[bool, "whether `logctl node install` would change the machine to match the inventory"]
 
 
 def _value(field: str) -> Column:

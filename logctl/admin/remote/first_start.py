@@ -52,7 +52,7 @@ def _probe(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> tuple[
         if isinstance(event, RemoteDone) and not event.code:
             pid, listening = json.loads(event.stdout)
             return pid, listening
-    raise OperationFailed(f"{host.name}: cannot read the state of {host.service}")
+    raise OperationFailed(f"{host.name}: cannot read the state of service {host.service}")
 
 
 def refuse_taken_ports(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> None:

@@ -52,7 +52,7 @@ def with_loss(
     if not formatting.replaces_data:
         return formatting
     lacks = f"node {host.node_id} has no data in {', '.join(formatting.directories)} on {host.name}"
-    lacks += "; if a disk is not mounted there, mount it instead"
+    lacks += "; if the data disk is only unmounted, mount it instead of formatting"
     if cluster is None:
         loss = f"{lacks}. The cluster did not answer: any partition without another in-sync replica loses its records"
         return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
@@ -62,7 +62,8 @@ def with_loss(
         names = listed([place_text(item.place) for item in only], _NAMED_PARTITIONS)
         extent = "" if machine.cluster_id is None else ", unless they are in the node's other directories"
         loss = f"{lacks}. {counted(len(only), 'partition')} had no other in-sync replica: {names}"
-        return formatting._replace(risk=Risk.DESTRUCTIVE, loss=f"{loss}. Their records are lost{extent}")
+        loss += f". The records of these partitions are lost{extent}"
+        return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
     if held:
         lacks += f". The node copies its {counted(len(held), 'replica')} from other brokers"
     return formatting._replace(risk=Risk.DISRUPTIVE, loss=lacks) if held or machine.settings_text else formatting

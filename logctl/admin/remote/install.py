@@ -124,7 +124,7 @@ class InstallNodes(NamedTuple):
             warnings += self._kept(node)
         pairs += [vote_step(node.host, node.vote_listener) for node in self.nodes if node.vote_listener]
         if not pairs:
-            notes = (f"{names}: installed, and active",)
+            notes = (f"{names}: already installed and running",)
             return Plan(f"install {names}", notes=notes, warnings=tuple(warnings), cluster_id=cluster_id)
         changes, steps = zip(*pairs, strict=True)
         wants = Wants(looks=tuple(change.resource for change in changes))
@@ -136,8 +136,8 @@ class InstallNodes(NamedTuple):
         built_for = self.executable.suffix
         if built_for not in ("", seen["suffix"]):
             raise OperationFailed(
-                f"the Python on {host.name} needs extension modules of type {seen['suffix']}, "
-                f"but {self.executable.path} was built with type {built_for}",
+                f"{self.executable.path} cannot run on {host.name}: Python there needs extension modules of type "
+                f"{seen['suffix']}, but the executable was built with type {built_for}",
                 "build the executable with the same minor version of Python on the same platform",
             )
         settings, unit = _settings_file(node), self._unit_file(node, seen["python"])
@@ -145,7 +145,7 @@ class InstallNodes(NamedTuple):
         for key, file, text in (("settings", settings, machine.settings_text), ("unit", unit, machine.unit_text)):
             if seen[key] != (None if text is None else digest_of(file_bytes(text))):
                 raise StalePlan(
-                    f"{host.name}: {file.path} changed while it was read",
+                    f"{host.name}: {file.path} changed while logctl was reading it",
                     "repeat the command when nothing else is editing the file",
                 )
             after[key] = digest_of(file_bytes(file.text))
@@ -223,7 +223,7 @@ class InstallNodes(NamedTuple):
             sentence += f", and format {', '.join(node.formatting.directories)}"
             risk = max(risk, node.formatting.risk)
         if handover:
-            sentence += f", and give the files of user {handover['from']} to {run_as}"
+            sentence += f", and change the owner of the node's files from {handover['from']} to {run_as}"
         undo = _undo(host, previous, handover)
         return Step("machine.install", sentence, arguments, risk, (Resource(KIND, host.name),), undo)
 
@@ -233,7 +233,8 @@ class InstallNodes(NamedTuple):
         if engine != host.engine:
             yield (
                 f"{host.name} keeps running {ENGINE_NAMES[engine]}, though the inventory has `engine: {host.engine}`; "
-                f"write `engine: {engine}` and `service: {host.service}` there, or use `logctl node switch-engine`"
+                f"write `engine: {engine}` and `service: {host.service}` in the inventory, or use "
+                "`logctl node switch-engine`"
             )
         for name, value in (("node.id", str(host.node_id)), ("log.dirs", ",".join(data_directories(host)))):
             if name not in node.edits and node.settings.get(name, value) != value:
@@ -255,7 +256,7 @@ def _settings_file(node: PlannedNode) -> _PlannedFile:
 def _change_warnings(node: PlannedNode, *, is_running: bool) -> Iterator[str]:
     host, before = node.host, node.machine.settings
     if is_running:
-        yield f"{host.name} is running, and will use the new files after a restart"
+        yield f"{host.name} is running, and will use the newly installed files only after a restart"
     elif node.formatting.loss:
         yield node.formatting.loss
     if missing := missing_protections(node.settings):
@@ -299,7 +300,7 @@ def _handover(node: PlannedNode, unit: _PlannedFile, run_as: str) -> dict[str, A
 
 def _undo(host: RemoteHost, previous: Mapping[str, Any] | None, handover: Mapping[str, Any] | None) -> Undo:
     if previous is None:
-        sentence = f"stop {host.service} on {host.name}, and remove its files; its data stays"
+        sentence = f"stop {host.service} on {host.name}, and remove the node's files, keeping its data"
         return Undo("machine.uninstall", sentence, {"node": host.name}, Risk.DISRUPTIVE)
     service = "without restarting" if previous["service"] == "active" else "and stop"
     sentence = f"restore the node's previous files on {host.name}, {service} {host.service}"

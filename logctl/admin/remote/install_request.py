@@ -93,7 +93,7 @@ class InstallRequest(NamedTuple):
             refuse_secret(name, value)
         if both := sorted(settings.keys() & self.unset):
             raise UsageError(
-                f"{both[0]} is set in {self.config} and named by --unset",
+                f"{both[0]} is both set in {self.config} and removed with --unset",
                 "remove the setting from the file or from --unset",
             )
         return settings
@@ -178,8 +178,8 @@ class _Site:
         installed, is_asked = self._found.installed(), self._request.secure or self._request.ca is not None
         if is_asked and (others := [name for name, settings in installed.items() if not is_secured(settings)]):
             raise UsageError(
-                f"--secure needs a new cluster: {others[0]} was installed without --secure, and its clients and the "
-                "other nodes could not connect",
+                f"--secure needs a new cluster: {others[0]} was installed without --secure, so securing it in one step "
+                "would disconnect its clients and the other nodes",
                 "secure the cluster in stages: see 'Securing a running cluster' in docs/security.md",
             )
         return any(map(is_secured, installed.values())) if installed else is_asked or self.security.exists
@@ -199,7 +199,7 @@ class _Site:
         is_formatted = is_running or any(machine.cluster_id for _, machine in machines)
         if is_formatted and not self.security.login.exists() and (is_new or not trusted):
             raise UsageError(
-                f"the cluster is formatted already, but the password of {ADMIN} is not in {self.security.login}",
+                f"the cluster is formatted already, but the password of user {ADMIN} is not in {self.security.login}",
                 "copy that file from the machine that installed the cluster; --secure cannot secure existing data",
             )
 
@@ -222,7 +222,7 @@ class _Site:
         if weaker := {kind: names for kind, names in missing.items() if kind not in lacking}:
             raise UsageError(
                 f"the cluster is secured, but {host.name} would have {missing_text(weaker)}",
-                "correct the node's `settings` in the inventory, or the file of --config",
+                "correct the node's `settings` in the inventory, or the file given with --config",
             )
 
     # -- the quorum ----------------------------------------------------------------------------------------------------
@@ -347,9 +347,9 @@ class _Site:
         if self._new and self._membership is not None:
             voters = ", ".join(map(str, sorted(self._membership.voters)))
             if self._membership.is_new:
-                yield f"a new cluster with the voters {voters}"
+                yield f"the installation creates a new cluster with the quorum voters {voters}"
             elif self._membership.quorum is not None:
-                yield f"the running cluster has the voters {voters}"
+                yield f"the running cluster has the quorum voters {voters}"
         if any(map(self._needs_certificate, self._chosen)):
             yield f"TLS, logins and ACLs are on; the CA and the login of {ADMIN} are kept in {self.security.folder}"
 
@@ -361,23 +361,24 @@ class _Site:
         membership = self._membership
         if membership is None:
             if any("controller" in host.roles for host in self._chosen):
-                yield "the cluster did not answer, so the votes of the controllers were not checked"
+                yield "the cluster did not answer, so logctl did not check whether the controllers are quorum voters"
             return
         names: Mapping[int | None, str] = {host.node_id: host.name for host in self._members}
         present = {*self._found.installed(), *(host.name for host in self._chosen)}
         for node_id in sorted(membership.voters) if self._new else ():
             if node_id not in names:
-                yield f"node {node_id} is a voter, but is not in the inventory"
+                yield f"node {node_id} is a quorum voter, but is not in the inventory"
             elif membership.is_new and names[node_id] not in present:
-                yield f"{names[node_id]} is an initial voter, and is not installed yet"
+                yield f"{names[node_id]} is an initial quorum voter of the new cluster, but is not installed yet"
         voters = {*membership.voters, *(node.host.node_id for node in nodes if node.vote_listener)}
         if len(voters) % 2 == 0 and (membership.is_new or len(voters) > len(membership.voters)):
             yield from tolerance(len(voters))
         if not membership.is_new and membership.quorum is None:
-            yield f"the cluster did not answer; check that its voters are {', '.join(map(str, membership.voters))}"
+            assumed = ", ".join(map(str, membership.voters))
+            yield f"the cluster did not answer; check that its quorum voters are the nodes {assumed}"
         for node in nodes:
             if not node.vote_listener and self._lacks_vote(node.host, roles_in(node.settings)):
-                yield f"{node.host.name} has no vote yet: restart the node, then repeat this command"
+                yield f"{node.host.name} is not a quorum voter yet: restart the node, then repeat this command"
 
     def _has_own_login(self) -> bool:
         context, login = inventory_context(self._session), str(self.security.login)
@@ -385,7 +386,7 @@ class _Site:
 
     def _login_warnings(self, nodes: Sequence[PlannedNode]) -> Iterator[str]:
         if self._has_own_login() and any(node.has_admin for node in nodes):
-            own = f"context {self._session.context} has its own login"
+            own = f"context {self._session.context} already has other login settings"
             yield f"{own}; reach the new cluster with --command-config {self.security.login}"
 
 

@@ -104,7 +104,7 @@ class KnownHosts:
             finally:
                 os.close(file)
         except OSError as error:
-            sentence = f"the key was not recorded: {self.own} cannot be written: {error.strerror}"
+            sentence = f"the host key was not recorded: {self.own} cannot be written: {error.strerror}"
             raise OperationFailed(sentence) from None
 
 
@@ -142,7 +142,7 @@ def _entries(path: Path, name: str) -> Iterator[KnownHostKey]:
         try:
             key = HostKey(fields[1], base64.b64decode(fields[2], validate=True))
         except binascii.Error:
-            raise UsageError(f"{path}, line {number}: the line is not a host key", "remove the line") from None
+            raise UsageError(f"{path}, line {number}: not a valid SSH host key", "remove the line") from None
         yield KnownHostKey(key, path, number, marker == "@revoked")
 
 

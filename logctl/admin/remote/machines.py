@@ -211,7 +211,8 @@ def answer_of(done: RemoteDone, host: RemoteHost) -> dict[str, Any]:
     refuse_failure(done, "cannot inspect the node's files")
     if done.cut:
         raise OperationFailed(
-            f"{done.host}: the settings file and the systemd unit exceed 1 MiB", f"check the files in {host.home}"
+            f"{done.host}: the node's settings file and systemd unit are too large to read (over 1 MiB)",
+            f"check the files in {host.home}",
         )
     answer: dict[str, Any] = json.loads(done.stdout)
     return answer
@@ -269,7 +270,7 @@ def _set_up_user(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, A
 
 
 def _hand_over(nodes: RemoteNodes, host: RemoteHost, old: str, new: str, paths: Sequence[str]) -> None:
-    run_script(nodes, host, _HAND_OVER, [old, new, *paths], f"cannot give the node's files to user {new}")
+    run_script(nodes, host, _HAND_OVER, [old, new, *paths], f"cannot make {new} the owner of the node's files")
 
 
 def _roll_back(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any], error: OperationFailed) -> None:
@@ -287,11 +288,12 @@ def _awaited_result(
     unchecked = wait_until_listening(cluster, nodes, host, start, deadline) if start else []
     deadline.renew()
     if not awaited:
-        later = f"; listener {', '.join(unchecked)} needs a quorum, and was not checked" if unchecked else ""
+        names = ", ".join(unchecked)
+        later = f"; listener {names} needs a running controller quorum, and was not checked" if unchecked else ""
         return f", and started {host.service}{later}"
     if wait_until_joined(cluster, nodes, awaited, deadline):
         return f"; {', '.join(awaited['machines'])} joined the cluster"
-    return "; this machine cannot reach the client listener, so the cluster was not checked"
+    return "; this machine cannot reach the client listener, so logctl did not check that the node joined the cluster"
 
 
 def _started(

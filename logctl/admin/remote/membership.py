@@ -69,15 +69,16 @@ class Membership(NamedTuple):
     def check_roles(self, host: RemoteHost, roles: Sequence[str]) -> None:
         """Raises OperationFailed for roles that do not fit the quorum."""
         if host.node_id in self.voters and "controller" not in roles:
-            removal = f"remove its vote first: `logctl cluster quorum-remove {host.node_id}`"
+            removal = f"first remove the node from the voters: `logctl cluster quorum-remove {host.node_id}`"
             raise OperationFailed(
-                f"node {host.node_id} is a voter, but {host.name} would not have the role controller",
-                "add controller to its roles" + ("" if self.is_static else f", or {removal}"),
+                f"node {host.node_id} is a quorum voter, but {host.name} would not have the role controller",
+                "add controller to the node's roles" + ("" if self.is_static else f", or {removal}"),
             )
         if host.node_id not in self.voters and "controller" in roles and self.is_static:
             raise OperationFailed(
-                f"{host.name} cannot have the role controller: {STATIC_VOTERS} fixes the voters (kraft.version 0)",
-                "give it `roles: [broker]`, or run `logctl cluster feature-upgrade kraft.version=1` first",
+                f"{host.name} cannot have the role controller: the quorum is static (kraft.version 0), and "
+                f"{STATIC_VOTERS} does not list the node",
+                "give the node `roles: [broker]`, or run `logctl cluster feature-upgrade kraft.version=1` first",
             )
 
     def refuse_running_id(self, host: RemoteHost) -> None:
@@ -87,8 +88,9 @@ class Membership(NamedTuple):
         for replica in (*self.quorum.voters, *self.quorum.observers):
             if replica.node_id == host.node_id and replica.behind_ms is not None and replica.behind_ms <= ALIVE_MS:
                 raise Declined(
-                    f"node {host.node_id} runs in the cluster, but not from the log directories of {host.name}",
-                    f"give {host.name} a free node_id, or stop that node and wait {ALIVE_MS // 1000} s",
+                    f"node id {host.node_id} is in use by a running node that does not use the log directories of "
+                    f"{host.name}",
+                    f"give {host.name} a free node_id, or stop the running node and wait {ALIVE_MS // 1000} s",
                 )
 
 
@@ -170,9 +172,10 @@ def _unstarted(site: SiteSurvey, planned: Membership, cluster_id: str) -> Member
         servers = machine.settings.get(BOOTSTRAP_SERVERS)
         if servers and machine.cluster_id and servers != planned.settings().get(BOOTSTRAP_SERVERS):
             raise OperationFailed(
-                f"{name} was installed for the voters {servers}, but the inventory now gives "
+                f"{name} was installed with the quorum voters {servers}, but the inventory now gives the voters "
                 f"{','.join(planned.voters.values())}",
-                f"restore the inventory until cluster {cluster_id} runs, or empty the node's folder and directories",
+                f"keep the original voters in the inventory until cluster {cluster_id} runs, or empty the node's "
+                "folder and log directories",
             )
     return planned
 
@@ -201,4 +204,5 @@ def _unasked(error: LogctlError, with_records: Sequence[str], site: SiteSurvey) 
         hint = f"make {name} reachable, or take its node_id out of the inventory"
     else:
         reason = "a server listens at the context's bootstrap address"
-    return OperationFailed(f"no node was installed: {reason}, and its voters cannot be read: {error.message}", hint)
+    message = f"no node was installed: {reason}, and the cluster's voters cannot be read: {error.message}"
+    return OperationFailed(message, hint)

@@ -106,7 +106,7 @@ class RemoteNodes:
         warn: Callable[[str], None] = lambda message: None,
     ) -> None:
         if at_once < 1:
-            raise UsageError(f"cannot work on {at_once} hosts at once", "give a number of 1 or more")
+            raise UsageError(f"{at_once} is not a valid number of parallel hosts", "give a number of 1 or more")
         self.hosts = MappingProxyType(dict(hosts))
         self.known_hosts = known_hosts or KnownHosts()
         self._ask = ask
@@ -447,7 +447,7 @@ def _log_command(host: RemoteHost, lines: int, since_s: float | None, follow: bo
 
 def _absolute(path: str) -> str:
     if not path.startswith("/"):
-        raise UsageError(f"{path!r} is not an absolute path", "begin paths on other machines with /")
+        raise UsageError(f"{path!r} is not an absolute path", "a path on a remote machine must begin with /")
     return path
 
 

@@ -112,7 +112,7 @@ def _unit_of(nodes: RemoteNodes, host: RemoteHost) -> str:
     if "ExecStart" not in unit_entries(text):
         raise OperationFailed(
             f"{host.name} has no systemd unit {path} that was written by `logctl node install`",
-            "for other installations, use `logctl node restart --rolling --before COMMAND`",
+            "for nodes installed in another way, use `logctl node restart --rolling --before COMMAND`",
         )
     return text
 
@@ -155,17 +155,17 @@ class ProgramChoice(NamedTuple):
             digest = self.executable.digest
             if self.executable.suffix not in ("", installed.suffix):
                 raise OperationFailed(
-                    f"the Python on {host.name} needs extension modules of type {installed.suffix}, "
-                    f"but {self.executable.path} was built with type {self.executable.suffix}",
+                    f"{self.executable.path} cannot run on {host.name}: Python there needs extension modules of type "
+                    f"{installed.suffix}, but the executable was built with type {self.executable.suffix}",
                     "build the executable with the same minor version of Python on the same platform",
                 )
         if self.engine not in (None, flags.engine):
             flags = EngineFlags("apache", None, True) if self.engine == "apache" else EngineFlags()
             if flags.engine == "apache" and self.kafka_home is None:
                 hint = "unpack Apache Kafka on each machine, and name its folder with --kafka-home DIR"
-                raise UsageError(f"{host.name} is to run Apache Kafka, but --kafka-home was not given", hint)
+                raise UsageError(f"{host.name} would run Apache Kafka, but --kafka-home was not given", hint)
         if self.kafka_home is not None and flags.engine != "apache":
-            hint = "name only nodes of Apache Kafka, or use `logctl node switch-engine`"
+            hint = "name only nodes that run Apache Kafka, or use `logctl node switch-engine`"
             raise UsageError(f"--kafka-home does not apply to {host.name}, which runs logctl's engine", hint)
         return NodeProgram(digest, flags._replace(kafka_home=self.kafka_home or flags.kafka_home))
 
@@ -206,7 +206,7 @@ class ReplacePrograms(NamedTuple):
         engine = self.choice.engine
         title = "upgrade the nodes" if engine is None else f"switch the nodes to {ENGINE_NAMES[engine]}"
         if not self.programs:
-            program = "this version" if engine is None else ENGINE_NAMES[engine]
+            program = "the requested version" if engine is None else ENGINE_NAMES[engine]
             return Plan(title, notes=(f"the nodes already run {program}",))
         changes = tuple(
             Change(Resource(_KIND, name), installed.state(), {**wanted.state(), BY_STEP: True})
@@ -220,7 +220,10 @@ class ReplacePrograms(NamedTuple):
 
     def _inventory_warnings(self, engine: str) -> list[str]:
         names = ", ".join(host.name for host in self.nodes.hosts if host.engine != engine)
-        warning = f"afterwards give {names} `engine: {engine}` in the inventory, with their present unit as `service`"
+        warning = (
+            f"after the switch, give {names} `engine: {engine}` in the inventory, and set `service` to the name of "
+            "the node's current systemd unit"
+        )
         return [warning] if names else []
 
     def _step(self, host: RemoteHost) -> Step:
@@ -278,7 +281,7 @@ class _ReplacedService(RemoteService):
         installed = installation_of(self.nodes, self.host)
         if installed.program != self._wanted or not installed.is_running:
             raise OperationFailed(
-                f"{self.host.name}: the new process does not run {self._wanted}",
+                f"{self.host.name}: the restarted node does not run {self._wanted}",
                 f"check the unit with `systemctl cat {self.host.service}` on the machine",
             )
 
@@ -287,10 +290,10 @@ class _ReplacedService(RemoteService):
         installed = installation_of(nodes, host).program
         if installed.executable != program.executable:
             kept = [places.previous, places.executable, installed.executable]
-            run_script(nodes, host, KEEP_FILES, kept, "cannot back up the executable")
+            run_script(nodes, host, KEEP_FILES, kept, "cannot back up the logctl executable")
             if data is None:
                 words = [places.previous, program.executable, places.executable]
-                run_script(nodes, host, _TAKE_KEPT, words, "cannot restore the executable")
+                run_script(nodes, host, _TAKE_KEPT, words, "cannot restore the previous logctl executable")
             else:
                 last_event(
                     nodes.upload([host.name], data, places.executable, sudo=host.sudo, timeout_s=deadline.left_s)
@@ -301,7 +304,7 @@ class _ReplacedService(RemoteService):
             last_event(nodes.upload([host.name], file_bytes(unit), places.unit, sudo=host.sudo))
         # A service that has failed repeatedly has reached systemd's start limit.
         script = 'systemctl reset-failed "$1" 2>/dev/null; systemctl daemon-reload'
-        run_script(nodes, host, script, [host.service], "cannot reload the unit")
+        run_script(nodes, host, script, [host.service], "cannot reload the node's systemd unit")
         deadline.renew()
         super().restart(deadline)
 

@@ -53,7 +53,7 @@ class _Members(NamedTuple):
             )
         if isinstance(self.quorum, LogctlError):
             hint = "start a majority of the voters, or stop all nodes"
-            raise Declined(f"{refused}: the voters cannot be read: {self.quorum.message}", hint)
+            raise Declined(f"{refused}: the list of quorum voters cannot be read: {self.quorum.message}", hint)
 
 
 def _members(cluster: Cluster, brokers: Collection[int], deadline: Deadline) -> _Members | None:
@@ -85,7 +85,7 @@ def checked_removal(plan: Plan, cluster: Cluster, deadline: Deadline) -> Plan:
         members = None
     is_shrinking = members is not None and bool(members.running - ids)
     if members is None:
-        unchecked = f"the cluster did not answer, so the replicas and votes of {', '.join(names)} were not checked"
+        unchecked = f"the cluster did not answer, so {', '.join(names)} may still have replicas or quorum votes"
         plan = plan._replace(warnings=(*plan.warnings, unchecked))
     elif is_shrinking:
         unvoted = {step.arguments["node"] for step in plan.steps if step.action == "vote.remove"}

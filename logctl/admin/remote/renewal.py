@@ -111,7 +111,7 @@ class RenewalRequest(NamedTuple):
 
 
 def _refuse_unsecured(machines: Mapping[str, MachineSurvey]) -> None:
-    hint = "for certificates from elsewhere, use the playbook rotate-tls-certificates"
+    hint = "for certificates that logctl did not issue, use the playbook rotate-tls-certificates"
     if not machines:
         raise OperationFailed("no machine of the inventory has a node installed with `logctl node install`", hint)
     for name, machine in machines.items():
@@ -182,8 +182,8 @@ class _Renewal(NamedTuple):
             "certificate": {"hosts": hosts, "ca": self.security.own_ca, "days": self.days},
             "run_as": node.unit.get("User", "root"),
         }
-        period = "until the CA expires" if self.expiry_warnings else f"for {self.days} days"
-        sentence = f"give {node.host.name} a new key and a certificate for {', '.join(hosts)} {period}"
+        period = "valid until the CA expires" if self.expiry_warnings else f"valid for {self.days} days"
+        sentence = f"give {node.host.name} a new key and a certificate for {', '.join(hosts)}, {period}"
         return Step("certificate.renew", sentence, arguments, Risk.DISRUPTIVE, (node.resource,))
 
 
@@ -242,8 +242,8 @@ def verify(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
             if deadline.expired:
                 deadline.renew()  # the other nodes are still to be checked
                 raise OperationFailed(
-                    f"{host.name} has a new keystore, but listener {', '.join(outdated)} does not present it",
-                    f"see `logctl node logs {host.name}`; `logctl node restart {host.name}` loads the keystore",
+                    f"{host.name} has a new certificate, but listener {', '.join(outdated)} does not present it",
+                    f"see `logctl node logs {host.name}`; `logctl node restart {host.name}` loads the certificate",
                 )
             backoff.pause(deadline)
     deadline.renew()

@@ -85,7 +85,7 @@ class EngineSwitch(NamedTuple):
     def check(self) -> None:
         _check_home(self.kafka_home)
         if self.kafka_home is not None and self.engine != "apache":
-            raise UsageError("--kafka-home applies only to --to apache", "leave out --kafka-home")
+            raise UsageError("--kafka-home applies only together with --to apache", "leave out --kafka-home")
 
     def resolve(self, session: Session) -> Operation:
         target = self.target
@@ -116,7 +116,7 @@ class Upgrade(NamedTuple):
         if bool(self.target.nodes) == self.rolling:
             raise UsageError("give either the nodes to upgrade, or --rolling for all nodes")
         if self.executable is None and self.kafka_home is None:
-            raise UsageError("no new version was named", "give --executable FILE, --kafka-home DIR, or both")
+            raise UsageError("no version to upgrade to was given", "give --executable FILE, --kafka-home DIR, or both")
 
     def resolve(self, session: Session) -> Operation:
         return _replacement(session, self.target, self.executable, None, self.kafka_home)

@@ -33,7 +33,7 @@ def service_run(nodes: RemoteNodes, host: RemoteHost) -> str:
     """Identifies the current run of the node's service; empty while the service has no process."""
     command = ["systemctl", "show", host.service, "--property=LoadState,MainPID,InvocationID"]
     done = last_event(nodes.run([host.name], command))
-    refuse_failure(done, f"cannot read the state of {host.service}")
+    refuse_failure(done, f"cannot read the state of service {host.service}")
     values = {name: value for name, _, value in (line.partition("=") for line in done.text.splitlines())}
     if "MainPID" not in values or values.get("LoadState") == "not-found":
         raise OperationFailed(
@@ -106,7 +106,7 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
     """The named machines, or without names those of all nodes of the cluster. Raises UsageError."""
     if session.context is None:
         raise UsageError(
-            "nodes on other machines need the inventory of a context, and no context is in use",
+            "managing nodes on other machines requires a context with an inventory, but no context is in use",
             "name the context with -C; docs/remote.md describes inventories",
         )
     hosts = inventory(session.context)[1]
@@ -120,7 +120,8 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
             if runs[host.name] and not is_verified and host.node_id not in facts.members | facts.observers:
                 raise UsageError(
                     f"the service on {host.name} runs, but the cluster has no node {host.node_id}",
-                    "correct its node_id in the inventory, or add its `directories`, whose meta.properties has the id",
+                    "correct the machine's node_id in the inventory, or list its log directories in `directories`, so "
+                    "that logctl can read the id from meta.properties",
                 )
     session.deadline.renew()
     chosen.sort(key=lambda host: facts.turn(int(host.node_id or 0), bool(runs[host.name])))

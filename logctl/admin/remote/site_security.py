@@ -66,7 +66,8 @@ class SiteSecurity(NamedTuple):
         stores = {**truststores, **({str(self.folder): _text(self.folder / "ca.pem")} if self.exists else {})}
         for name, text in stores.items():
             if certificate not in "".join(text.split()):
-                raise UsageError(f"the CA in {source} is not the CA of {name}", "use the CA that installed the cluster")
+                hint = "give --ca the folder of the CA that the cluster was installed with"
+                raise UsageError(f"the CA in {source} is not the CA of {name}", hint)
 
     def create(self, *, with_admin: bool) -> None:
         """Make the files that are missing. Raises OperationFailed."""

@@ -76,7 +76,10 @@ def add_vote(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline,
 
 def _raise_refusal(name: str, outcomes: Mapping[Resource, LogctlError | None]) -> None:
     for error in filter(None, outcomes.values()):
-        hint = f"the node on {name} must run as a controller: restart it if its roles have changed, and install again"
+        hint = (
+            f"the node on {name} must run as a controller: restart the node if its roles have changed, and repeat "
+            "`logctl node install`"
+        )
         raise OperationFailed(error.message, hint)
 
 

@@ -278,7 +278,7 @@ class SchemaRegistryClient:
             message = f"the schema registry at {self.service.url} does not serve {method} {path}: {_reason(response)}"
             refusal = PathNotServed(message, _URL_HINT)
         else:
-            refusal = RegistryRefusal(f"the schema registry refused: {_reason(response)}")
+            refusal = RegistryRefusal(f"the schema registry refused the request: {_reason(response)}")
         refusal.code = response.error_code
         return refusal
 
@@ -312,9 +312,9 @@ def context_of(subject: str) -> str:
 def check_subject(subject: str) -> None:
     """Raises UsageError for a name that no URL can hold."""
     if not subject:
-        raise UsageError("the subject's name is empty")
+        raise UsageError("the name of the schema subject is empty")
     if any("\ud800" <= character <= "\udfff" for character in subject):
-        raise UsageError(f"the subject's name {subject!r} is not valid UTF-8")
+        raise UsageError(f"the subject name {subject!r} is not valid UTF-8")
 
 
 def _path(subject: str | None, root: str = "/subjects") -> str:

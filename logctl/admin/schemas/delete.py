@@ -58,7 +58,7 @@ class DeleteSchemas(NamedTuple):
         if self.version is not None and len(self.subjects) != 1:
             raise UsageError("--version applies to one subject", "name one subject, or leave out --version")
         if self.version is not None and self.version < 1:
-            raise UsageError(f"{self.version} is not a version of a schema", "give a version number of 1 or more")
+            raise UsageError(f"{self.version} is not a valid schema version", "give a version number of 1 or more")
         for subject in self.subjects:
             check_subject(subject)
 
@@ -90,8 +90,8 @@ class DeleteSchemas(NamedTuple):
         state = observed(snapshot, Resource(SUBJECT, subject))
         stored = [version for version in state["stored"] if self.version in (None, version)]
         if not stored and not self.if_exists:
-            hint = f"its versions are {listed(state['stored'], 20)}" if state["stored"] else ""
-            raise OperationFailed(f"{self._named(subject)} does not exist", hint or "add --if-exists to accept that")
+            hint = f"the subject's versions are {listed(state['stored'], 20)}" if state["stored"] else ""
+            raise OperationFailed(f"{self._named(subject)} does not exist", hint or "add --if-exists to skip it")
         return [version for version in stored if self.permanent or state["versions"][str(version)] == LIVE]
 
     def _note(self, snapshot: Snapshot, subject: str) -> str:
@@ -140,7 +140,7 @@ def _deletion_order(chosen: Mapping[str, list[int]], referrers: Iterable[list[An
             order.add(subject, referrer)
     if remaining:
         reasons = [f"{target} is referenced by {listed(names, 20)}" for target, names in remaining.items()]
-        hint = "delete the referring versions first, in the same way: permanent deletion counts soft-deleted ones too"
+        hint = "delete the referring versions first; before a permanent deletion, delete them permanently too"
         raise OperationFailed(f"referenced schemas cannot be deleted: {'; '.join(reasons[:20])}", hint)
     try:
         return list(order.static_order())
@@ -200,7 +200,7 @@ def unchanged_versions(registry: SchemaRegistryClient, subject: str, ids: Mappin
     entries = _stored(registry, subject, ids)
     for entry in entries:
         if entry.id != ids[entry.version]:
-            raise _stale(subject, f"version {entry.version} now has the id {entry.id}")
+            raise _stale(subject, f"version {entry.version} now has the schema id {entry.id}")
     return entries
 
 
@@ -242,7 +242,7 @@ def _restore(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline,
         raise mode_refusal(subject if mode == own_mode else None, mode)
     entries = unchanged_versions(registry, subject, ids)
     if len(entries) < len(ids):
-        raise _stale(subject, "versions were deleted permanently")
+        raise _stale(subject, "some of the versions to restore were deleted permanently")
     if dry:
         return {}
     states = version_states(registry, subject)

@@ -81,7 +81,7 @@ def earlier_files(folder: Path) -> set[str]:
         raise UsageError(f"{folder} is not a folder")
     if not (folder / MANIFEST).exists():
         if folder.exists() and any(folder.iterdir()):
-            raise UsageError(f"{folder} is neither empty nor an earlier export", "name a new or empty folder")
+            raise UsageError(f"{folder} is not empty, and holds no earlier schema export", "name a new or empty folder")
         return set()
     try:
         return {
@@ -108,7 +108,7 @@ def write_export(folder: Path, export: RegistryExport) -> Iterator[ExportedSubje
         for file in obsolete:
             _remove(folder, file)
     except OSError as error:
-        raise OperationFailed(f"the export cannot be written: {error.filename or folder}: {reason(error)}") from None
+        raise OperationFailed(f"cannot write the schema export: {error.filename or folder}: {reason(error)}") from None
 
 
 def _write_version(folder: Path, name: str, subject: ExportedSubject, entry: RegisteredVersion) -> dict[str, Any]:
@@ -161,7 +161,7 @@ def read_export(folder: Path) -> RegistryExport:
     """Raises UsageError."""
     manifest, where = _manifest(folder), str(folder / MANIFEST)
     if "subjects" not in manifest:
-        raise UsageError(f"the export in {folder} was interrupted", "export again")
+        raise UsageError(f"the schema export in {folder} is incomplete", "run `logctl schema export` again")
     subjects: dict[str, ExportedSubject] = {}
     position = ""
     try:
@@ -180,10 +180,10 @@ def read_export(folder: Path) -> RegistryExport:
 def _manifest(folder: Path) -> dict[str, Any]:
     path = str(folder / MANIFEST)
     if not os.path.isfile(path):
-        raise UsageError(f"{folder} is not an export: it has no {MANIFEST}", _HINT)
+        raise UsageError(f"{folder} is not a schema export: it has no {MANIFEST}", _HINT)
     manifest = json_text.parse(read_text(path), path, _HINT)
     if not isinstance(manifest, dict) or manifest.get(_FORMAT_FIELD) != _FORMAT:
-        raise UsageError(f"{path} is not the manifest of a schema export in format {_FORMAT}", _HINT)
+        raise UsageError(f"{path} is not the manifest of a schema export in format version {_FORMAT}", _HINT)
     return manifest
 
 
@@ -201,7 +201,10 @@ def _subject(folder: Path, fields: Mapping[str, Any]) -> ExportedSubject:
     for entry in fields["versions"]:
         version, schema_id = _typed(entry, "version", int), _typed(entry, "id", int)
         if version < 1 or schema_id < 0 or version in versions:
-            raise ValueError(f"version {version} with id {schema_id} is out of range, or listed twice")
+            raise ValueError(
+                f"version {version} with schema id {schema_id} is invalid: a version must be 1 or more and listed "
+                "once, and a schema id must not be negative"
+            )
         text = read_text(str(_inside(folder, _typed(entry, "file", str))))
         versions[version] = RegisteredVersion(
             name, version, schema_id, SchemaSource.from_body({**entry, "schema": text})

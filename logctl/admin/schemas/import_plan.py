@@ -84,29 +84,30 @@ class ExportComparison:
         gap = SubjectGap(subject, missing, undeleted, own_settings(self._registry, subject.name), conflicts)
         mode = effective_mode(gap.settings[MODE], self._global_mode)
         if mode in READ_ONLY_MODES and (missing or COMPATIBILITY in gap.new_settings):
-            conflicts.append(f"{subject.name} is in mode {mode}")
+            conflicts.append(f"subject {subject.name} is in the read-only mode {mode}")
         if self._global_mode is None and missing:
             hint = "register the files of the export with `logctl schema register`, which gives them new ids"
-            raise OperationFailed("the registry has no mode IMPORT, which is needed to keep ids and versions", hint)
+            message = "the registry does not support the mode IMPORT, which is needed to keep schema ids and versions"
+            raise OperationFailed(message, hint)
         return gap
 
     def _differences(self, entry: RegisteredVersion, state: str, is_deleted: bool) -> Iterator[str]:
         found = self._registry.version(entry.subject, entry.version, deleted=True)
         if found is not None and found.id != entry.id:
-            yield f"has the id {found.id} in the registry and {entry.id} in the export"
+            yield f"has schema id {found.id} in the registry, but schema id {entry.id} in the export"
         elif found is not None and not self._is_same(found.source, entry.source):
-            yield "is another schema in the registry"
+            yield "has a different schema in the registry than in the export"
         elif state == DELETED and not is_deleted:
-            yield "is soft-deleted in the registry and live in the export"
+            yield "is soft-deleted in the registry, but not in the export"
 
     def _obstacles(self, entry: RegisteredVersion) -> Iterator[str]:
         first = self._by_id.setdefault((context_of(entry.subject), entry.id), entry)
         if first is entry:
             holder = self._registry.schema(entry.id, subject=entry.subject)
             if holder is not None and not self._is_same(holder, entry.source):
-                yield f"needs the id {entry.id}, which another schema has in the registry"
+                yield f"needs schema id {entry.id}, which the registry already uses for another schema"
         elif not self._is_same(first.source, entry.source):
-            yield f"has the id {entry.id}, as {first.subject}:{first.version} has with another schema"
+            yield f"and {first.subject}:{first.version} have different schemas with the same id {entry.id}"
         for reference in entry.source.references:
             key = reference.subject, reference.version
             if key not in self._exported and self._registry.version(*key) is None:
@@ -129,10 +130,10 @@ def refuse_conflicts(gaps: Iterable[SubjectGap], own: frozenset[VersionKey] = fr
     for gap in gaps:
         live = [version for version in gap.undeleted if (gap.subject.name, version) not in own]
         conflicts += gap.conflicts
-        conflicts += [f"{gap.subject.name}:{v} is live in the registry and soft-deleted in the export" for v in live]
+        conflicts += [f"{gap.subject.name}:{v} is soft-deleted in the export, but not in the registry" for v in live]
     if conflicts:
         shown = listed(["; ".join(conflicts[:_SHOWN]), *conflicts[_SHOWN:]], 1)
-        hint = "import into an empty registry, resolve the conflicts there, or export only the other subjects"
+        hint = "import into an empty registry, resolve the conflicts, or export only the subjects without conflicts"
         raise OperationFailed(f"the import has {counted(len(conflicts), 'conflict')}: {shown}", hint)
 
 
@@ -210,13 +211,13 @@ class _ComparedImport(NamedTuple):
             steps.append(self._step())
         wanted = {name: value for name, value in self.export.settings.items() if value and value != found[name]}
         if found[MODE] is None and (mode := wanted.pop(MODE, "READWRITE")) != "READWRITE":
-            warnings.append(f"the mode {mode} is not imported: the registry has no modes")
+            warnings.append(f"the export's global mode {mode} is not imported: the registry does not support modes")
         if wanted and not self.request.keep_global:
             if COMPATIBILITY in wanted:
                 refuse_mode(snapshot, None)
             changes.append(Change(GLOBAL, {name: found[name] for name in wanted}, wanted))
             steps += [setting_step(None, key, found[key], wanted[key], Risk.DISRUPTIVE, force=True) for key in wanted]
-        notes = () if steps else (f"the registry has everything that is in {directory}",)
+        notes = () if steps else (f"the registry already has everything in the export {directory}",)
         wants = Wants(looks=tuple(change.resource for change in changes))
         return Plan(f"import {directory}", tuple(changes), tuple(steps), notes, tuple(warnings), wants=wants)
 
@@ -231,7 +232,8 @@ class _ComparedImport(NamedTuple):
         lines += [f"... and {counted(len(self.gaps) - len(lines), 'more subject')}"] * (len(self.gaps) > len(lines))
         arguments = {**undoing, "digest": self.export.digest(), "keep_global": self.request.keep_global, "diff": lines}
         size = f"{counted(len(self.gaps), 'subject')} with {counted(len(added), 'new version')}"
-        back = f"permanently delete the {counted(len(added), 'version')} from {directory}, and restore the settings"
+        back = f"permanently delete the {counted(len(added), 'version')} imported from {directory}"
+        back += ", and restore the subjects' previous settings"
         undo = Undo(f"{IMPORT_KIND}.revert", back, undoing, Risk.DESTRUCTIVE)
         is_override = any(gap.settings[name] for gap in self.gaps for name in gap.new_settings)
         risk = Risk.DISRUPTIVE if is_override or any(map(_changes_existing_subject, self.gaps)) else Risk.SAFE

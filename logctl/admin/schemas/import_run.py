@@ -96,7 +96,8 @@ class _Import:
     def _compare(self, digest: str) -> Generator[Event, None, tuple[dict[str, ExportedSubject], list[SubjectGap]]]:
         export = read_export(Path(self._resource.name))
         if export.digest() != digest:
-            raise StalePlan(f"{self._resource.name} has changed since the plan was made", "repeat the command")
+            message = f"the schema export {self._resource.name} has changed since the plan was made"
+            raise StalePlan(message, "repeat the command")
         self._registry.deadline.renew()
         subjects = {subject.name: subject for subject in export.subjects if subject.name in self._before}
         comparison, gaps = ExportComparison(self._registry, export), []
@@ -106,7 +107,7 @@ class _Import:
         refuse_conflicts(gaps, frozenset(self._added))
         for entry in (entry for gap in gaps for entry in gap.missing):
             if (entry.subject, entry.version) not in self._added:
-                message = f"{entry.subject}:{entry.version} has been deleted since the plan was made"
+                message = f"{entry.subject}:{entry.version} has been deleted from the registry since the plan was made"
                 raise StalePlan(message, "repeat the command")
         return subjects, gaps
 
@@ -139,7 +140,7 @@ class _Import:
         except RegistryRefusal as refusal:
             raise OperationFailed(f"{named} was not imported: {refusal.message}", refusal.hint) from None
         if given != entry.id:
-            raise OperationFailed(f"the registry gave {named} the id {given} instead of {entry.id}")
+            raise OperationFailed(f"the registry gave {named} schema id {given} instead of the exported id {entry.id}")
 
     def _finish(self, subject: ExportedSubject) -> None:
         registry, before = self._registry, self._before[subject.name]

@@ -14,10 +14,10 @@ _Format = Annotated[str, "AVRO, JSON or PROTOBUF"]
 class ListedSubject(TypedDict):
     name: str
     format: _Format
-    version: Annotated[int, "the latest live version, or else the latest soft-deleted version"]
-    id: Annotated[int, "the id of that version's schema"]
-    versions: Annotated[list[int], "the live versions"]
-    deleted_versions: Annotated[list[int] | None, "the soft-deleted versions; null without --deleted"]
+    version: Annotated[int, "the subject's latest version that is not deleted, or else its latest soft-deleted version"]
+    id: Annotated[int, "the id of the subject's latest schema"]
+    versions: Annotated[list[int], "the subject's versions that are not deleted"]
+    deleted_versions: Annotated[list[int] | None, "the subject's soft-deleted versions; null without --deleted"]
 
 
 class ListedReference(TypedDict):
@@ -27,25 +27,32 @@ class ListedReference(TypedDict):
 
 
 class ListedSchema(TypedDict):
-    name: Annotated[str, "SUBJECT:VERSION, or the id"]
-    subject: Annotated[str | None, "null for a schema that was selected by id"]
+    name: Annotated[str, "SUBJECT:VERSION, or the schema id if the schema was selected by id"]
+    subject: Annotated[str | None, "the schema's subject; null for a schema that was selected by id"]
     version: int | None
     id: int
     format: _Format
     deleted: Annotated[bool | None, "whether the version is soft-deleted"]
     references: list[ListedReference]
-    schema: Annotated[str, "the text that the registry returns"]
+    schema: Annotated[str, "the schema's text, as the registry returns it"]
 
 
 class ListedDiffLine(TypedDict):
-    name: Annotated[str, "a line of the unified diff"]
+    name: Annotated[str, "a line of the unified diff of the two schemas"]
 
 
 class ListedIncompatibility(TypedDict):
-    name: Annotated[str, "the path of the field; empty for the whole schema, and where only the registry objects"]
-    version: Annotated[int | None, "the earlier version; between files, the position among --against"]
-    direction: Annotated[str | None, "BACKWARD: the new schema cannot read old data; FORWARD: the reverse"]
-    kind: Annotated[str | None, "Confluent's name for the difference"]
+    name: Annotated[
+        str, "path of the incompatible field in the schema; empty if the incompatibility is not attributed to a field"
+    ]
+    version: Annotated[
+        int | None,
+        "the earlier version that the schema is incompatible with; --against files count as versions 1, 2, ...",
+    ]
+    direction: Annotated[
+        str | None, "BACKWARD: the new schema cannot read old data; FORWARD: the old schema cannot read new data"
+    ]
+    kind: Annotated[str | None, "Confluent Schema Registry's name for this kind of incompatibility"]
     message: str
 
 
@@ -55,17 +62,17 @@ class CheckSummary(TypedDict):
 
 
 class ListedRegistrySettings(TypedDict):
-    name: Annotated[str, "the subject, or (global)"]
-    subject: Annotated[str | None, "null for the whole registry"]
-    compatibility: Annotated[str | None, "the level in force"]
-    mode: Annotated[str | None, "the mode in force; null if the registry has no modes"]
-    own: Annotated[list[str], "which of compatibility and mode are set here, and not inherited"]
+    name: Annotated[str, "the subject, or (global) for the whole registry"]
+    subject: Annotated[str | None, "the subject that the settings apply to; null for the whole registry"]
+    compatibility: Annotated[str | None, "the schema compatibility level in force, such as BACKWARD"]
+    mode: Annotated[str | None, "the mode in force, such as READWRITE; null if the registry does not support modes"]
+    own: Annotated[list[str], "the settings (compatibility, mode) that are set explicitly, not inherited"]
 
 
 class ListedExport(TypedDict):
-    name: Annotated[str, "the folder"]
+    name: Annotated[str, "the folder that holds the schema export"]
     subjects: int
-    versions: Annotated[int, "including soft-deleted versions"]
+    versions: Annotated[int, "the number of exported schema versions, including soft-deleted versions"]
     deleted_versions: int
 
 

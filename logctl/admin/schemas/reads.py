@@ -158,9 +158,9 @@ def subject_check_view(
     for warning in verdict.warnings:
         session.front_end.warn(warning)
     if verdict.latest is None:
-        session.front_end.warn(f"subject {subject} has no versions, so {name} would be its first")
+        session.front_end.warn(f"subject {subject} has no versions, so {name} would be its first version")
     elif verdict.registered is not None:
-        session.front_end.note(f"subject {subject} has this schema as version {verdict.registered.version}")
+        session.front_end.note(f"subject {subject} already has this schema as version {verdict.registered.version}")
     return _check_view(session, name, f"subject {subject}", verdict.level, verdict.problems)
 
 
@@ -175,7 +175,7 @@ def files_check_view(
     problems = judge_files(file, earlier, format_name, references, level)
     compared = list(enumerate(earlier, 1))[0 if level.endswith("_TRANSITIVE") else -1 :]
     if len(compared) < len(earlier):
-        session.front_end.warn(f"compatibility level {level} compares only the last --against file")
+        session.front_end.warn(f"compatibility level {level} checks the schema only against the last --against file")
     target = ", ".join(f"{source_name(path)} (version {number})" for number, path in compared)
     return _check_view(session, source_name(file), target, level, problems)
 

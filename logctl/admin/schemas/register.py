@@ -73,7 +73,7 @@ class RegisterSchema(NamedTuple):
         if problems := verdict["problems"]:
             raise OperationFailed(
                 f"{self.origin} is not {verdict['level']} compatible with subject {self.subject}: {_joined(problems)}",
-                "change the schema, or the level with `logctl schema compatibility`; "
+                "change the schema, or change the compatibility level with `logctl schema compatibility`; "
                 "`logctl schema check` lists all incompatibilities",
             )
         version = max([latest or 0, *state["stored"]]) + 1
@@ -117,7 +117,7 @@ def _joined(problems: list[str]) -> str:
 
 
 def _has_schema(subject: str, version: int, schema_id: int) -> str:
-    return f"subject {subject} has this schema as version {version}, id {schema_id}"
+    return f"subject {subject} already has this schema as version {version}, id {schema_id}"
 
 
 def observe_verdicts(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:
@@ -176,7 +176,8 @@ def _register(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     if (found := registry.lookup(subject, source, normalize=normalize)) is not None:
         return verified(registry, subject, _has_schema(subject, found.version, found.id))
     if (latest := max(registry.versions(subject), default=None)) != follows:
-        message = f"subject {subject} has changed since the plan was made: its latest version is {latest or 'deleted'}"
+        now = f"its latest version is now {latest}" if latest else "all its versions have been deleted"
+        message = f"subject {subject} has changed since the plan was made: {now}"
         raise StalePlan(message, "repeat the command")
     registry.register(subject, source, normalize=normalize)
     entry = until_visible(deadline, lambda: registry.lookup(subject, source, normalize=normalize), "the new version")
@@ -190,7 +191,7 @@ def _unregister(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadli
     registry = registry_of(cluster, deadline)
     found = registry.lookup(subject, with_numbered_references(registry, source), normalize=arguments["normalize"])
     if found is None:
-        return verified(registry, subject, f"subject {subject} does not have the schema")
+        return verified(registry, subject, f"subject {subject} does not have the schema, so no version was deleted")
     settings, other = own_settings(registry, subject), registry.other_config(subject)
     registry.delete(subject, found.version)
     until_visible(deadline, lambda: found.version not in registry.versions(subject), "the deletion")

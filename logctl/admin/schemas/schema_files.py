@@ -25,7 +25,7 @@ def read_schema(path: str, format_name: str | None = None, references: Sequence[
     schema_type = format_name.upper() if format_name else format_of(path)
     if schema_type is None:
         hint = "give --format avro, json or protobuf, or name the file *.avsc, *.json or *.proto"
-        raise UsageError(f"the format of {name} is not known", hint)
+        raise UsageError(f"the schema format of {name} is not known", hint)
     if not text.strip():
         raise UsageError(f"{name}: the file is empty")
     if schema_type == "JSON" and not format_name:
@@ -44,10 +44,11 @@ def _refuse_other_json(text: str, name: str) -> None:
     except (ValueError, RecursionError):
         return  # the parser reports the line
     if isinstance(document, list) or (isinstance(document, dict) and document.get("type") in _AVRO_TYPES):
-        raise UsageError(f"{name} looks like an Avro schema, but .json stands for JSON Schema", "add --format avro")
+        message = f"{name} looks like an Avro schema, but a .json file is read as JSON Schema"
+        raise UsageError(message, "add --format avro")
     if isinstance(document, dict) and isinstance(document.get("schema"), str):
         hint = f"save the text of its field `schema` as a file: jq -r .schema {name}"
-        raise UsageError(f"{name} looks like a request or response of a registry, not like a schema", hint)
+        raise UsageError(f"{name} looks like a schema registry request or response, not like a schema", hint)
 
 
 def parse_references(given: Mapping[str, str]) -> tuple[SchemaReference, ...]:
@@ -68,5 +69,5 @@ def parse_version(text: str) -> int:
     if text == LATEST:
         return -1
     if not (text.isascii() and text.isdigit() and len(text) <= 10 and 1 <= int(text) <= _VERSION_MAX):
-        raise UsageError(f"{text!r} is not a version of a schema", "give a version number of 1 or more, or `latest`")
+        raise UsageError(f"{text!r} is not a valid schema version", "give a version number of 1 or more, or `latest`")
     return int(text)

@@ -99,7 +99,7 @@ class SetRegistrySetting(NamedTuple):
         if self.subjects is None and self.value is None:
             raise UsageError(f"the global {self.setting} cannot be reset to a default", f"name a {self.setting}")
         if self.subjects is not None and self.value == "READONLY_OVERRIDE":
-            raise UsageError("READONLY_OVERRIDE is a mode of the whole registry", "use READONLY for a subject")
+            raise UsageError("READONLY_OVERRIDE applies only to the whole registry", "use READONLY for a subject")
         if self.force and self.value != IMPORT:
             raise UsageError("--force applies only to the mode IMPORT")
         for subject in self.subjects or ():
@@ -183,7 +183,7 @@ def _set_mode(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     registry = registry_of(cluster, deadline)
     if mode == IMPORT and not force and (registry.subjects() if subject is None else registry.versions(subject)):
         raise OperationFailed(
-            f"{_owner(subject)} has schemas already, and the mode IMPORT expects none",
+            f"{_owner(subject)} has schemas already, but the mode IMPORT requires that there are none",
             "add --force to set the mode IMPORT anyway",
         )
     if not dry:

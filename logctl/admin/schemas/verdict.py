@@ -73,7 +73,7 @@ def judge(
         problems = []
     if objections:
         return verdict._replace(problems=problems or _as_problems(objections))
-    lead = "the registry accepts the schema, but by logctl's rules it is not compatible"
+    lead = "the registry accepts the schema, but logctl's own compatibility check finds a problem"
     return verdict._replace(warnings=[f"{lead}: {problem.message}" for problem in problems])
 
 
@@ -96,7 +96,7 @@ def _of_registry_alone(
     if isinstance(error, InvalidSchema) and objections != [] and registered is None:
         raise error
     problems = [] if registered else _as_problems(objections or ())
-    warning = f"only the registry checked the schema: {error.message}"
+    warning = f"only the registry checked compatibility, because logctl cannot parse the schema: {error.message}"
     return verdict._replace(problems=problems, registered=registered, warnings=[warning])
 
 

@@ -213,7 +213,7 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     sink = label(query.sink)
     if start == "earliest":
         effect = "will hold results twice" if query.sink.kind == "STREAM" else "keeps the rows that get no new result"
-        return f"the query computes its results again from the records that its topics still hold; {sink} {effect}"
+        return f"the query computes its results again from the records still in its input topics; {sink} {effect}"
     skipped = "skips the records that it has not read yet, and " if start == "latest" else ""
     return (
         f"the query {skipped}starts without state: aggregates and stream joins leave out all earlier records, "
@@ -230,10 +230,10 @@ def _after_commits(
     ids, offsets, warnings = new_queries.topic_ids(topics), dict(firsts), []
     for name in (name for name in topics if name not in whole):
         if query.topic_ids.get(name) != ids.get(name):
-            warnings.append(f"topic {name} was deleted and created again, and is read from its beginning")
+            warnings.append(f"topic {name} was deleted and created again, so the query reads it from its beginning")
             continue
         wanted = [committed.get((name, n), query.start_offset(name, n)) for n in range(len(firsts[name]))]
         offsets[name] = tuple(map(max, wanted, firsts[name]))
         if gone := sum(offsets[name]) - sum(wanted):
-            warnings.append(f"topic {name} no longer has {counted(gone, 'offset')} that the query had not read")
+            warnings.append(f"the query skips {counted(gone, 'unread offset')} that topic {name} no longer has")
     return offsets, warnings

@@ -139,10 +139,11 @@ class _DefinitionDraft:
         self._commit(relation)
 
     def _warn_about_newer_schema(self, existing: SqlRelation, statement: CreateRelation) -> None:
-        kept = f"{label(existing)} keeps its columns"
+        kept = f"{label(existing)} keeps its existing columns"
         try:
             if declared_relation(statement, registry_schemas(self._session)) != existing:
-                self._warnings.append(f"{kept}, and the latest schema has others; to use those, DROP and CREATE it")
+                advice = f"to use that schema, DROP and CREATE the {existing.kind.lower()}"
+                self._warnings.append(f"{kept}, which differ from the latest schema in the registry; {advice}")
         except UsageError as error:
             self._warnings.append(f"{kept}, which cannot be compared with the latest schema: {error.message}")
 
@@ -164,7 +165,7 @@ class _DefinitionDraft:
         find_relation(self._definitions, statement.name)
         plan = self._plan_query(entry, statement)
         if (same := self._same_query(plan, entry.options, is_insert=True, is_tolerant=False)) is not None:
-            self._notes.append(f"query {same.id} already writes these rows to {label(plan.sink)}")
+            self._notes.append(f"query {same.id} already writes the rows of this SELECT to {label(plan.sink)}")
             return
         if plan.sink.topic not in self._new_topics:
             topic = new_queries.existing_topic(self._session, plan.sink.topic)
@@ -186,7 +187,7 @@ class _DefinitionDraft:
             )
         self._notes.append(f"{label(existing)} already exists")
         if not is_same:
-            self._warnings.append(f"{label(existing)} keeps its definition, which differs from the statement")
+            self._warnings.append(f"{label(existing)} is not changed, although this statement defines it differently")
         elif (shape := self._shape(existing.topic)) is None:
             self._warnings.append(f"the topic {existing.topic} of {label(existing)} does not exist")
         elif difference := _difference(existing.topic, shape, statement.properties):
@@ -258,7 +259,9 @@ class _DefinitionDraft:
         names = dict.fromkeys(relation.topic for relation in plan.inputs)
         topics = {name: new_queries.existing_topic(session, name) for name in names if name not in self._new_topics}
         if from_end and plan.source.kind == "TABLE":
-            self._warnings.append(f"{label(plan.source)} is read from its beginning: 'latest' applies only to streams")
+            self._warnings.append(
+                f"{label(plan.source)} is read from its beginning: auto.offset.reset 'latest' applies only to streams"
+            )
         query = QueryDefinition(
             new_queries.new_query_id(plan.sink, isinstance(entry.statement, InsertSelect)),
             entry.text,
@@ -294,8 +297,9 @@ class _DefinitionDraft:
         brokers = len(self._session.cluster.brokers)
         if properties.replicas is None and replicas is not None and replicas > brokers:
             self._warnings.append(
-                f"topic {name} gets {counted(brokers, 'replica')}, and its source {source} has {replicas}: too few "
-                f"brokers run. When they are back, run `logctl reassign execute --replication-factor {name}={replicas}`"
+                f"topic {name} gets only {counted(brokers, 'replica')} instead of the {replicas} of its source topic "
+                f"{source}, because too few brokers are running. When the brokers are back, run "
+                f"`logctl reassign execute --replication-factor {name}={replicas}`"
             )
             replicas = brokers
         self._new_topics[name] = CreateTopic(
@@ -360,7 +364,8 @@ def _with_flink_partitions(plan: QueryPlan, properties: WithProperties) -> WithP
     required = required_partitions(plan)
     if required is not None and properties.partitions not in (None, required):
         raise UsageError(
-            f"on Flink, the topic of this query must have {counted(required, 'partition')}", "leave out PARTITIONS"
+            f"on Flink, the result topic of this query must have {counted(required, 'partition')}",
+            "leave out PARTITIONS",
         )
     return replace(properties, partitions=required or properties.partitions)
 

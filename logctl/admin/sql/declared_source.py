@@ -85,7 +85,7 @@ class DeclaredSource:
         return False
 
     def notices(self) -> list[str]:
-        hidden = unreadable_notice(self._topic, self._hidden, "the columns of the value are NULL")
+        hidden = unreadable_notice(self._topic, self._hidden, "value columns are shown as NULL")
         return unreadable_notice(self._topic, self._unreadable, "left out") + hidden
 
     def column_list(self) -> str:

@@ -102,7 +102,8 @@ def _additions(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[De
 
 
 def _stale(event: str) -> StalePlan:
-    return StalePlan(f"{event} since the plan was made", "check the definitions, and repeat the command")
+    hint = "check the streams, tables and queries with SHOW, and repeat the command"
+    return StalePlan(f"{event} since the plan was made", hint)
 
 
 def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
@@ -114,7 +115,7 @@ def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
 
 
 def unreadable_hint(key: str) -> str:
-    removal = f"write a tombstone for the key {key} to remove the definition"
+    removal = f"write a tombstone for the key {key} to remove the stream or table"
     if key.startswith(QUERY_PREFIX):
         removal = f"run `logctl query terminate {key.removeprefix(QUERY_PREFIX)}`"
     return f"use the version of logctl that wrote the record, or {removal}"
@@ -156,7 +157,7 @@ def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
             )
         if "TABLE" in (other.sink.kind, query.sink.kind):
             raise OperationFailed(
-                f"query {other.id} writes to topic {query.sink.topic}, and the topic of a table has only one writer",
+                f"query {other.id} writes to topic {query.sink.topic}, and only one query may write to a table's topic",
                 "name another topic with KAFKA_TOPIC",
             )
 

@@ -87,8 +87,9 @@ def update_definitions(
             deadline.pause(random.uniform(0, pause_s))  # writers that pause equally long would fence each other again
             pause_s = min(_LONGEST_PAUSE_S, pause_s * 2)
             if deadline.expired:
-                message = f"the definitions were not written {deadline.limit}: {error.message}"
-                raise OperationFailed(message, "other commands may be changing them: repeat the command") from error
+                message = f"the stream, table or query change was not stored {deadline.limit}: {error.message}"
+                hint = "another command may be changing streams, tables or queries: repeat the command"
+                raise OperationFailed(message, hint) from error
 
 
 def _attempt(cluster: Cluster, deadline: Deadline, decide: Callable[[SqlDefinitions], DefinitionRecords]) -> None:

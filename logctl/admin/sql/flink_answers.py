@@ -126,7 +126,7 @@ class _FlinkRun:
             self._warn("Flink is still starting the job; waiting to cancel it")
             self._operation.await_start(Deadline(self._timeout_s))
         if self._operation.is_pending:
-            self._warn(f"the job `{_JOB_NAME}` may still start; cancel it at Flink's JobManager")
+            self._warn(f"the Flink job `{_JOB_NAME}` may still start; cancel it at Flink's JobManager")
 
     def _warn(self, sentence: str) -> None:
         with suppress(OSError):  # after SIGHUP the terminal is gone
@@ -136,7 +136,7 @@ class _FlinkRun:
         """Flink waits for a deleted topic, and goes on with another topic of the same name."""
         current = CurrentTopics(self._session.cluster, self._topics, Deadline(self._timeout_s))
         if lost := current.first_lost(self._topics, self._topic_ids):
-            raise OperationFailed(lost.problem("input"), "repeat the statement when the topic has its records")
+            raise OperationFailed(lost.problem("input"), "repeat the statement when the topic holds records again")
 
     def _is_cancelled(self) -> bool:
         return self._cancelled is not None and self._cancelled.is_set()

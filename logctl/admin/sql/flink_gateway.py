@@ -94,7 +94,7 @@ class FlinkOperation:
             if not page.rows and not page.columns:
                 deadline.pause(_POLL_S)
             if deadline.cancelled:
-                raise Cancelled("cancelled while Flink was carrying out a statement")
+                raise Cancelled("the command was cancelled while Flink was running a statement")
             if deadline.left_s < 2 * _POLL_S:
                 raise DeadlineExceeded(
                     f"Flink did not finish a statement {deadline.limit}",
@@ -146,7 +146,7 @@ class FlinkSession:
             cause = self._concealed(decisive_cause("\n".join(map(str, errors))))
             raise OperationFailed(
                 f"Flink failed: {cause[:_REASON_CHARACTERS]}{'...' * (len(cause) > _REASON_CHARACTERS)}",
-                f"the log of the gateway at {self._service.url} has the details (if local: `logctl service logs`)",
+                f"see the log of the SQL gateway at {self._service.url} (for a local Flink: `logctl service logs`)",
             )
         if not response.ok or not isinstance(response.document, dict):
             raise self.not_a_gateway(f" ({response.status} {response.reason})")

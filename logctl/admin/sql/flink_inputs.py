@@ -71,7 +71,8 @@ def _sample(
     with closing(ChunkReader(cluster, filled, timeout_s=deadline.left_s, fetch_bytes=_FETCH_BYTES)) as reader:
         while not reader.is_finished and sum(map(len, values)) < _SAMPLED_BYTES:
             if deadline.expired:
-                raise DeadlineExceeded(f"a sample of the records was not read {deadline.limit}", "raise --timeout")
+                message = f"a sample of the input records for Flink could not be read {deadline.limit}"
+                raise DeadlineExceeded(message, "raise --timeout")
             for _, chunk in reader.poll(min(1.0, deadline.left_s)):
                 keys += filter(None, chunk.keys.to_list())
                 values += filter(None, chunk.values.to_list())

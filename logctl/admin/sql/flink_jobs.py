@@ -86,7 +86,8 @@ def _readings(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> d
         starts = {number: query.start_offset(topic, number) for _, number in held}
         if gone := [number for (_, number), span in held.items() if starts[number] < span.first]:
             raise OperationFailed(
-                f"partition {gone[0]} of {topic} no longer holds offset {starts[gone[0]]}, where {query.id} starts",
+                f"partition {gone[0]} of {topic} no longer holds offset {starts[gone[0]]}, "
+                f"where query {query.id} starts",
                 "terminate the query, and create it again",
             )
         reading = sampled_reading(cluster, held, deadline)
@@ -177,7 +178,8 @@ def stop_query(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> 
                 session.execute(f"STOP JOB '{job.id}'", patience)
             if patience.left_s < 2 * _POLL_S:
                 raise DeadlineExceeded(
-                    f"the Flink job of query {query.id} is still {job.state}", "see `logctl query list` for the outcome"
+                    f"the Flink job of query {query.id} did not stop in time and is still {job.state}",
+                    "see `logctl query list` for the outcome",
                 )
             patience.pause(_POLL_S)
     left_open = _transactional_ids(cluster, ("Ongoing",), deadline)

@@ -61,7 +61,10 @@ class InsertRows(NamedTuple):
                 f"insert into {label(relation)}",
                 (Change(resource, relation_state(relation), {BY_STEP: True}),),
                 (Step("rows.insert", sentence, arguments, about=(resource,)),),
-                warnings=tuple(f"query {query.id} may overwrite these rows, and ignores them" for query in computed),
+                warnings=tuple(
+                    f"query {query.id}, which writes to {label(relation)}, ignores inserted rows and may overwrite them"
+                    for query in computed
+                ),
                 wants=Wants(looks=(resource,)),
             )
         )
@@ -76,7 +79,8 @@ def _evaluated(statement: InsertValues, relation: SqlRelation) -> Iterator[duckd
             database.execute(f"CREATE TABLE {_TABLE} AS {select}")
         except duckdb.Error as error:
             reason = str(error).partition("\n")[0]
-            raise UsageError(f"the values do not fit {label(relation)}: {reason}", "DESCRIBE shows the types") from None
+            hint = "DESCRIBE shows the column types"
+            raise UsageError(f"the values do not fit {label(relation)}: {reason}", hint) from None
         yield database
 
 
@@ -102,7 +106,8 @@ def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, 
         kind = DeadlineExceeded if tally.unknown else OperationFailed
         failures = (re.sub(r"^(\d+ records of )?line", r"\1row", failure) for failure in tally.failures)
         message = f"{tally.acknowledged} of {counted(len(records), 'row')} were written: {'; '.join(failures)}"
-        raise kind(message, f"read topic {relation.topic} before you repeat the statement" if len(records) > 1 else "")
+        hint = f"read topic {relation.topic} before you repeat the statement, to avoid duplicate rows"
+        raise kind(message, hint if len(records) > 1 else "")
     outcomes = ExplainedOutcomes([resource])
     outcomes.seen[resource] = {"rows": len(records)}
     outcomes.sentences[resource] = f"wrote {counted(len(records), 'row')} to {label(relation)}"

@@ -23,7 +23,9 @@ if TYPE_CHECKING:
     from logctl.admin.sql.answer import SqlOptions
 
 MASKED_WHOLE: Final = MASK.encode()
-MASKED_WHOLE_REASON: Final = "the value is masked whole: a rule names the value, or cannot look for its field in it"
+MASKED_WHOLE_REASON: Final = (
+    "the whole value is masked: a masking rule covers all of it, or it cannot be decoded to mask single fields"
+)
 _HEADER_BYTES: Final = 5
 
 

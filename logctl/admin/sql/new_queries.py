@@ -64,7 +64,7 @@ def refuse_reserved_topic(session: Session, name: str, topic: Topic | None) -> N
 def refuse_copy_under_masks(session: Session, options: SqlOptions) -> None:
     if masking_rules(session, options):
         raise Declined(
-            "cannot start a continuous query while masking rules apply: its topic would hold the unmasked values",
+            "cannot start a continuous query while masking rules apply: its result topic would hold unmasked values",
             "use a context without masking rules; SELECT ... EMIT CHANGES shows masked results",
         )
 
@@ -114,5 +114,5 @@ def service_warnings(session: Session, queries: Collection[QueryDefinition]) -> 
         if any(not status.is_stale(now_ms()) for status in read_statuses(session.cluster, session.deadline).values()):
             return []
     for failure in groups.failures.values():
-        return [f"the query gives results only while a SQL service runs, and that is unknown: {failure.message}"]
+        return [f"cannot check whether the SQL service, which the query needs, is running: {failure.message}"]
     return [f"no SQL service runs for this cluster, so the query gives no results yet: {START_SERVICE}"]

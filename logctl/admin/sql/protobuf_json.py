@@ -115,7 +115,7 @@ def _double(number: float) -> float | str:
 
 def _decimal_text(message: Any) -> str:
     if abs(message.scale) > _SCALE_MAX:
-        raise ValueError(f"a decimal has a scale beyond {_SCALE_MAX}")
+        raise ValueError(f"the scale of a Protobuf decimal is outside -{_SCALE_MAX} to {_SCALE_MAX}")
     return f"{Decimal(f'{int.from_bytes(message.value, signed=True)}E{-message.scale}'):f}"
 
 

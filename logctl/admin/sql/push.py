@@ -191,7 +191,7 @@ class _PushRun:
         reasons = {
             "unreadable record": (result.unreadable, f"the first is in {where}"),
             _FAILED_ROW: (result.failed_rows, _FAILED_EXPRESSION),
-            "late record": (result.late, "the grace period had ended"),
+            "late record": (result.late, "the window's grace period had ended"),
         }
         for noun, (count, reason) in reasons.items():
             if count and self._options.strict and noun != "late record":

@@ -14,22 +14,24 @@ from logctl.admin.listings.units import count_text, rate_count_text, time_text
 class ListedQuery(TypedDict):
     name: Annotated[str, "the id of the query"]
     sink: Annotated[str, "the stream or table that the query writes to"]
-    engine: Annotated[str, "logctl or flink"]
+    engine: Annotated[str, "the engine that runs the query: logctl or flink"]
     state: Annotated[
-        str, "starting, rebuilding, running, waiting, pausing, paused, failed, unassigned (nothing runs it) or unknown"
+        str,
+        "the query's state: starting, rebuilding, running, waiting, pausing, paused, failed, unassigned (no SQL "
+        "service or Flink job runs the query) or unknown",
     ]
-    lag: Annotated[int | None, "the offsets of its inputs that it has not read"]
+    lag: Annotated[int | None, "number of offsets in the input topics that the query has not read yet"]
     records_per_s: float | None
-    late: Annotated[int | None, "records that came after their window's grace period"]
-    unreadable: Annotated[int | None, "records that did not fit the declared format and columns"]
-    failed_rows: Annotated[int | None, "rows for which an expression failed"]
-    problem: Annotated[str | None, "why the query does not run, or drops current records"]
+    late: Annotated[int | None, "number of records that came after their window's grace period"]
+    unreadable: Annotated[int | None, "number of records that did not fit the declared format and columns"]
+    failed_rows: Annotated[int | None, "number of rows for which an expression of the query failed"]
+    problem: Annotated[str | None, "why the query does not run, or why it drops new records as late"]
 
 
 class ListedQueryPosition(TypedDict):
     topic: str
     partition: int
-    offset: Annotated[int, "the next offset to read"]
+    offset: Annotated[int, "the next offset that the query reads in the partition"]
     end: int
     lag: int
 
@@ -38,16 +40,16 @@ class DescribedQuery(ListedQuery):
     statement: str
     inputs: list[str]
     sink_topic: str
-    group: Annotated[str, "the consumer group that holds the positions"]
-    instance: Annotated[str | None, "the instance of the SQL service, or the Flink job"]
+    group: Annotated[str, "the consumer group that holds the query's committed offsets"]
+    instance: Annotated[str | None, "the SQL service instance or Flink job that runs the query"]
     created_ms: int
-    reported_ms: Annotated[int | None, "when the service last reported the figures"]
+    reported_ms: Annotated[int | None, "when the SQL service last reported the query's status, in ms since 1970"]
     read: int | None
     written: int | None
     first_unreadable: str | None
     state_rows: int | None
     watermark_ms: int | None
-    advice: Annotated[str | None, "what to do about the problem"]
+    advice: Annotated[str | None, "how to fix the query's problem"]
     positions: list[ListedQueryPosition]
 
 
@@ -65,7 +67,8 @@ def _headline(item: Mapping[str, Any]) -> str:
         counts = ", ".join(f"{count_text(item[field])} {word}" for field, word in figures)
         rate = "" if item["records_per_s"] is None else f"; now {rate_count_text(item['records_per_s'])}"
         lines.append(f"  records: {counts}{rate}")
-        lines.append(f"  rows: {count_text(item['state_rows'])} in the state, {count_text(item['failed_rows'])} failed")
+        held, failed = count_text(item["state_rows"]), count_text(item["failed_rows"])
+        lines.append(f"  rows: {held} in the query's state, {failed} with a failed expression")
     details = {
         "watermark": time_text(item["watermark_ms"]),
         "first unreadable record": item["first_unreadable"],

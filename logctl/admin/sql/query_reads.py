@@ -87,7 +87,7 @@ def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms
         state = "starting"
     problem, advice = status.problem, status.advice
     if not problem and (ahead_ms := (status.watermark_ms or 0) - now_ms) > _AHEAD_MAX_MS and _has_late_records(query):
-        problem = f"{WATERMARK_AHEAD} by {duration_text(ahead_ms)}, so records of the present are late"
+        problem = f"{WATERMARK_AHEAD} by {duration_text(ahead_ms)}, so current records count as late"
         advice = f"an input record has a time in the future: {skip_advice(query.id)}"
     return QueryCondition(state, problem, advice, status.instance or None, status)
 
@@ -105,7 +105,7 @@ def _job_condition(query: QueryDefinition, job: FlinkJob | None) -> QueryConditi
     state = _FLINK_STATES.get(job.state, UNASSIGNED if job.has_ended else "starting")
     if state in ("running", "starting"):
         return QueryCondition(state, instance=f"Flink job {job.id}")
-    advice = "Flink's log has the cause" + (f"; {restart}" if job.has_ended else "")
+    advice = "see Flink's log for the cause" + (f"; {restart}" if job.has_ended else "")
     return QueryCondition(state, f"the Flink job is {job.state}", advice, f"Flink job {job.id}")
 
 

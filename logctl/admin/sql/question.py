@@ -93,7 +93,8 @@ def _open(options: SqlOptions, partial_file: Path | None, resources: ExitStack) 
     try:
         folder = resources.enter_context(TemporaryDirectory(prefix="logctl-sql-"))
     except OSError as error:
-        raise OperationFailed(f"no temporary folder can be created: {error}", "set TMPDIR to a folder") from None
+        message = f"cannot create a temporary folder for the query: {error}"
+        raise OperationFailed(message, "set TMPDIR to a writable folder") from None
     database = open_database(
         Path(folder),
         memory_bytes=options.memory_bytes,

@@ -134,7 +134,7 @@ class QuestionReads:
         if stopped:
             others = f" and in {len(stopped) - 1:,} more of the partitions" if len(stopped) > 1 else ""
             where = f"in partition {stopped[0][0]} at offset {stopped[0][1]}{others}"
-            advice = "the answer is without the later records, committed or not; ask again when it has ended"
+            advice = "the result lacks all later records; repeat the query when the transaction has ended"
             self.notices[f"topic {topic}: reading stopped at an open transaction {where}; {advice}"] = None
 
     def partition_count(self, topic: str) -> int:
@@ -158,7 +158,7 @@ class QuestionReads:
         held = self._held[gone.partition[0]]
         for place, now in ranges(self._session.cluster, held, True, self._deadline()).items():
             held[place] = held[place]._replace(first=max(held[place].first, now.first))
-        self.notices[f"{gone.message}; the answer is without them"] = None
+        self.notices[f"{gone.message}; the result lacks those records"] = None
 
     def chunks(
         self, spans: TopicSpans, parts: RecordParts, *, is_sample: bool = False, with_key_ids: bool = False

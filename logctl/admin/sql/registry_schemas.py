@@ -121,7 +121,7 @@ class _RegistrySchemas:
             except ValueError as error:
                 rows[row], errors[row] = None, str(error)
             except RecursionError:
-                rows[row], errors[row] = None, "the data is nested too deeply"
+                rows[row], errors[row] = None, "the key or value is nested too deeply"
         return DecodedColumn(payloads.from_list(rows) if by_header or at_once else payloads, errors)
 
     def _at_once(self, payloads: BinaryColumn) -> BinaryColumn | None:
@@ -171,7 +171,7 @@ class _RegistrySchemas:
         latest = self._latest(subject)
         if latest is not None and latest.has_rules:
             raise OperationFailed(
-                f"the schema of the subject {subject} has rules, such as the encryption of fields, that SQL cannot run",
+                f"the schema of subject {subject} has rules, such as field encryption, that logctl SQL cannot apply",
                 "write to another topic",
             )
         if latest is not None and latest.schema_type == schema_type and not _has_text(latest, source.text):
@@ -214,4 +214,4 @@ def _json_text(payload: bytes) -> str:
     try:
         return payload[_HEADER_BYTES:].decode()
     except UnicodeDecodeError:
-        raise ValueError("the data is not UTF-8") from None
+        raise ValueError("the JSON text after the schema id is not UTF-8") from None

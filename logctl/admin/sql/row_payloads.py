@@ -106,13 +106,13 @@ def _json_encoder(registered: RegisteredCodec) -> Callable[..., bytes]:
 
 def _not_null(value: Any) -> Any:
     if value is None:
-        raise ValueError("the schema of a single column cannot hold NULL")
+        raise ValueError("the only column is written as a bare (unwrapped) value, whose schema does not allow NULL")
     return value
 
 
 def _refuse_not_finite(value: Any, column_type: ColumnType) -> None:
     if column_type.kind == "DOUBLE" and isinstance(value, str):
-        raise ValueError(f"a JSON schema's number cannot be {value}")
+        raise ValueError(f"a JSON number cannot be {value}")
     if value is not None and column_type.is_nested:
         for index, item in enumerate(value if column_type.kind == "ARRAY" else value.values()):
             _refuse_not_finite(item, column_type.members[index if column_type.kind == "STRUCT" else 0])

@@ -72,7 +72,7 @@ def unreadable_failure(topic: str, unreadable: RecordCount) -> OperationFailed:
     partition, offset, reason = unreadable.first
     return OperationFailed(
         f"topic {topic}: the record in partition {partition} at offset {offset} could not be read: {reason}",
-        "leave out --strict to count such records and go on",
+        "leave out --strict to count unreadable records and go on",
     )
 
 
@@ -155,9 +155,11 @@ class TopicSource:
         notices = self._fields.remarks() + unreadable_notice(self._topic, self._unreadable, "the fields are NULL")
         notices += self._registry_advice()
         if self._keyless.count:
-            notices.append(f"topic {self._topic}: latest() left out records without a key: {self._keyless.count:,}")
+            keyless = "1 record" if self._keyless.count == 1 else f"{self._keyless.count:,} records"
+            notices.append(f"topic {self._topic}: latest() left out {keyless} without a key")
         if self._has_repeated_headers:
-            notices.append(f"topic {self._topic}: _headers has the last value of a repeated name; see _header_list")
+            remark = "column _headers has only the last value of a repeated header; _header_list has all values"
+            notices.append(f"topic {self._topic}: {remark}")
         return notices
 
     def column_list(self) -> str:

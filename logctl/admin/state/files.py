@@ -233,13 +233,13 @@ def _refuse_conflicts(declared: Declared) -> None:
         if owner.limits(item.kind) and not owner.covers(item.kind, thing):
             raise UsageError(
                 f"{item.where}: {item} is outside the scope of its owner {item.owner}",
-                f"extend scope.{item.kind}, or move the declaration to another owner's file",
+                f"extend `scope.{item.kind}` in the owner's file, or move the declaration to another owner's file",
             )
         for other in declared.claimants(item.kind, thing):
             if other != item.owner:
                 raise UsageError(
                     f"{item.where}: {item} is claimed by two owners: {item.owner}, and {other} whose scope covers it",
-                    f"narrow scope.{item.kind} of {other}, or move the declaration to {other}",
+                    f"narrow `scope.{item.kind}` of owner {other}, or move the declaration to a file of that owner",
                 )
 
 

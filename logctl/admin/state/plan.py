@@ -237,7 +237,7 @@ def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | s
             f"{called} is in the scopes of two owners: {' and '.join(claimants)}; narrow one of the scopes"
         )
     elif claimants:
-        part.undeclared.append(f"{called}, which is in the scope of {claimants[0]},")
+        part.undeclared.append(f"{called}, which is in the scope of owner {claimants[0]},")
     return len(claimants) == 1
 
 

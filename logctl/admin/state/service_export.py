@@ -62,8 +62,8 @@ def export_connectors(cluster: Cluster, scope: OwnerScope, deadline: Deadline, e
         config = {key: value for key, value in connector.masked.items() if key != "name"}
         if masked := [key for key, value in config.items() if HIDDEN in value]:
             exported.left_out.append(
-                f"the secrets of connector {name} are not exported: {listed(masked, 10)}; the file keeps the present "
-                "ones, and needs a reference such as env:NAME to create the connector"
+                f"the secrets of connector {name} are not exported: {listed(masked, 10)}; applying the file keeps the "
+                "connector's current secrets; to create the connector from the file, add references such as env:NAME"
             )
         documents.append({"name": name, "state": connector.target_state, "config": config})
     return {"connectors": documents}

@@ -63,9 +63,9 @@ def read_subject(value: Value) -> list[DeclaredSubject]:
     level = _level(fields["compatibility"]) if "compatibility" in fields else None
     has_schema = "file" in fields or "schema" in fields
     if "file" in fields and "schema" in fields:
-        raise value.wrong("file and schema cannot both be given")
+        raise value.wrong("the fields `file` and `schema` cannot both be given")
     if not has_schema and (level is None or "format" in fields or "references" in fields):
-        raise value.wrong("file or schema is missing")
+        raise value.wrong("the subject needs the field `file` or `schema`")
     origin = fields["file"].text() if "file" in fields else f"the schema of {value.where}"
     return [DeclaredSubject(fields["subject"].text(), _source(value, fields) if has_schema else None, level, origin)]
 
@@ -96,7 +96,7 @@ def _level(value: Value) -> str:
     from logctl.schemas.compatibility import LEVELS
 
     if value.text().upper() not in LEVELS:
-        raise value.wrong(f"the level must be one of {', '.join(LEVELS)}")
+        raise value.wrong(f"the compatibility level must be one of {', '.join(LEVELS)}")
     return value.text().upper()
 
 

@@ -49,7 +49,7 @@ def _undeclared(report: KindPlan, declared: Declared, kind: str, noun: str, exis
     for name in (name for name in existing if name not in wanted):
         owners = declared.claimants(kind, name)
         if len(owners) == 1 and (owners[0], kind) not in declared.sections:
-            kept = f"undeclared {noun}s in the scope of {owners[0]} are kept: its files have no section `{kind}`"
+            kept = f"undeclared {noun}s in the scope of owner {owners[0]} are kept: its files have no section `{kind}`"
             report.warnings.extend({kept} - set(report.warnings))
         elif is_undeclared(declared, report, kind, name, f"{noun} {name}"):
             names.append(name)
@@ -104,7 +104,7 @@ def _add_schemas(found: ServiceOperations, session: Session, declared: Declared,
     existing = registry.subjects() if declared.scoped("schemas") else ()
     extra = _undeclared(found.report, declared, "schemas", "subject", existing)
     if delete and extra:
-        refusal = "subject {} is not declared, but a declared schema refers to it"
+        refusal = "undeclared subject {} cannot be deleted: a declared schema refers to it"
         found.report.refused.extend(refusal.format(name) for name in extra if name in referenced)
         found.taken.append(_Adjusted(DeleteSchemas(extra), Risk.DESTRUCTIVE))
 
@@ -118,7 +118,7 @@ def _referenced_first(subjects: Mapping[str, DeclaredSubject]) -> list[DeclaredS
     try:
         return [subjects[name] for name in TopologicalSorter(graph).static_order()]
     except CycleError as error:
-        raise UsageError(f"the declared schemas refer to each other: {' -> '.join(error.args[1])}") from None
+        raise UsageError(f"the references of the declared schemas form a cycle: {' -> '.join(error.args[1])}") from None
 
 
 def _new_level(registry: SchemaRegistryClient, subject: DeclaredSubject, of_registry: str | None) -> str | None:

@@ -99,7 +99,7 @@ class _Groups:
         kinds = CLASSIC, STREAMS
         self._read({name: group for name, group in listed.items() if group and group.kind.lower() in kinds})
         if isinstance(describe(self._coordinators, {_PROBE: None}, self._deadline).failures.get(_PROBE), AccessDenied):
-            message = "applications may be hidden: describing all groups is not permitted"
+            message = "Kafka Streams applications may be missing from the list: this user may not describe all groups"
             self.listing_failures["groups"] = AccessDenied(message, "give each application's exact application.id")
 
     def read(self, names: Collection[str]) -> None:
@@ -209,14 +209,14 @@ def hidden_topics(cluster: Cluster, names: Iterable[str], deadline: Deadline) ->
     denied = {topic for topic, error in refused.items() if isinstance(error, AccessDenied)}
     internal: dict[str, LogctlError] = {
         name: AccessDenied(
-            f"internal topics of application {name} may be hidden: describing all topics {name}-* is not permitted",
+            f"internal topics of application {name} may be hidden: this user may not describe all topics {name}-*",
             f"ask for the permissions Describe and DescribeConfigs on the topic prefix {name}-",
         )
         for topic, name in probes.items()
         if topic in denied
     }
     inputs = AccessDenied(
-        "input topics may be hidden: describing all topics is not permitted",
+        "input topics of Kafka Streams applications may be hidden: this user may not describe all topics",
         "ask for the permission Describe on all topics",
     )
     return HiddenTopics(internal, inputs if _PROBE in denied else None)

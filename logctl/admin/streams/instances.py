@@ -117,14 +117,14 @@ class _UserData:
         self._data = BytesIO(message.decode(memoryview(data), version, 2)[0].user_data or b"")
         self._version = self.number()
         if not 1 <= self._version <= _NEWEST_USER_DATA:
-            raise MalformedMessage(f"unknown version {self._version} of the assignor's data")
+            raise MalformedMessage(f"unknown version {self._version} of the Kafka Streams assignor's data")
         if self._version >= _FIRST_WITH_LATEST_VERSION:
             self.number()
 
     def take(self, size_bytes: int) -> bytes:
         taken = self._data.read(size_bytes)
         if len(taken) < size_bytes:
-            raise MalformedMessage("the assignor's data ends early")
+            raise MalformedMessage("the Kafka Streams assignor's data is truncated")
         return taken
 
     def number(self, size_bytes: int = 4) -> int:

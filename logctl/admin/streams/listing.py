@@ -14,12 +14,15 @@ from logctl.admin.listings.text import neutral
 class ApplicationThread(TypedDict):
     name: str
     member: Annotated[str, "the thread's member id in the group"]
-    active_tasks: Annotated[list[str] | None, "task ids, SUBTOPOLOGY_PARTITION; null: not reported, as in a rebalance"]
+    active_tasks: Annotated[
+        list[str] | None,
+        "ids of the active tasks, as SUBTOPOLOGY_PARTITION; null if not reported, as during a rebalance",
+    ]
     standby_tasks: Annotated[list[str] | None, "ids of standby and warm-up tasks; null: not reported"]
 
 
 class ApplicationInstance(TypedDict):
-    process_id: Annotated[str | None, "the instance's process id; null: not reported, as in a rebalance"]
+    process_id: Annotated[str | None, "the instance's process id; null if not reported, as during a rebalance"]
     client_id: str
     host: str
     threads: list[ApplicationThread]
@@ -28,10 +31,14 @@ class ApplicationInstance(TypedDict):
 class ApplicationTopic(TypedDict):
     topic: str
     role: Annotated[str, "the topic's role: input, changelog, repartition, subscription (foreign-key join) or internal"]
-    partitions: Annotated[int | None, "number of partitions; null: the topic does not exist or may not be described"]
-    lag: Annotated[int | None, "unread records of the topic; null: no committed offset, or not reported"]
+    partitions: Annotated[
+        int | None, "number of partitions; null: the topic does not exist, or describing it is not permitted"
+    ]
+    lag: Annotated[int | None, "number of unread records in the topic; null: no committed offset, or not reported"]
     size_bytes: Annotated[int | None, "size of an internal topic on its leaders; null: input topic, or not reported"]
-    doubt: Annotated[str | None, "why it is uncertain that the application owns this topic; null: no doubt"]
+    doubt: Annotated[
+        str | None, "why it is uncertain that the application owns this topic; null if the ownership is certain"
+    ]
 
 
 class ListedApplication(TypedDict):
@@ -40,7 +47,9 @@ class ListedApplication(TypedDict):
     protocol: Annotated[str | None, "the group protocol, classic or streams; null: the application has no group"]
     instance_count: int
     thread_count: int
-    lag: Annotated[int | None, "unread records of the input topics; null: no committed offset, or not reported"]
+    lag: Annotated[
+        int | None, "number of unread records in the input topics; null: no committed offset, or not reported"
+    ]
     input_topics: list[str]
     internal_topic_count: int
     internal_bytes: Annotated[int | None, "size of the internal topics on their leaders; null: not reported"]

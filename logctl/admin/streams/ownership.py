@@ -107,7 +107,8 @@ class Ownership:
         if owner is None or owner.doubt:
             return owner
         if configs is None:
-            return TopicOwner(owner.application, "reading the topic's settings is not permitted", denied=True)
+            doubt = "the topic's owner is unverified, because this user may not read the topic's settings"
+            return TopicOwner(owner.application, doubt, denied=True)
         if _SET_BY_STREAMS not in configs:
             return TopicOwner(owner.application, "the topic was not created by Kafka Streams")
         return owner
@@ -127,7 +128,10 @@ class Ownership:
         if readers or is_table_of_input or not (longer or known[1:]):
             return TopicOwner(application)
         if known[1:]:
-            return TopicOwner(application, f"the topic name also fits application {known[1]}")
+            return TopicOwner(application, f"the topic name could also belong to application {known[1]}")
         if denied := [other for other in longer if other in self._denied]:
-            return TopicOwner(application, f"describing group {denied[-1]}, a possible owner, is not permitted", True)
-        return TopicOwner(application, f"the topic could also belong to an application {longer[-1]} without a group")
+            doubt = f"the topic could belong to group {denied[-1]}, which this user may not describe"
+            return TopicOwner(application, doubt, True)
+        return TopicOwner(
+            application, f"the topic could also belong to an application named {longer[-1]} that has no group"
+        )

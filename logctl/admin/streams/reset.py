@@ -74,7 +74,7 @@ class ApplicationResetRequest(NamedTuple):
         inputs = inputs or self._committed_inputs(application, hidden.inputs)
         deleted, warnings = choose_topics(application, self.selected, self.kept, {*inputs, *self.intermediate})
         if left := [topic for topic in application.inputs if topic not in (*inputs, *self.intermediate)]:
-            warnings.append(f"these input topics keep their offsets: {_some(left)}")
+            warnings.append(f"the committed offsets of these input topics are not reset: {_some(left)}")
         resets = [prepare(cluster, _scope(self.name, inputs), self.target, {self.name: filed}, deadline)]
         if self.intermediate:
             end = ResetTarget(ResetTo.LATEST)
@@ -121,15 +121,16 @@ def choose_topics(
     if doubted and not selected:
         raise _undecided(application, doubted)
     warnings = [
-        f"topic {topic} is selected, although {application.internal[topic].doubt}" for topic in doubted[:_NAMED]
+        f"topic {topic} is selected for deletion, although {application.internal[topic].doubt}"
+        for topic in doubted[:_NAMED]
     ]
     if len(doubted) > _NAMED:
-        warnings.append(f"{len(doubted) - _NAMED} more selected topics may not belong to the application")
+        warnings.append(f"{len(doubted) - _NAMED} more topics selected for deletion may not belong to the application")
     if left := [topic for topic in internal if topic not in deleted]:
-        warnings.append(f"these topics are kept with their records: {_some(left)}")
+        warnings.append(f"these internal topics are not deleted: {_some(left)}")
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
-        warnings.append(f"the topics of application {owner} are kept: {_some(topics)}")
+        warnings.append(f"these topics belong to another application, {owner}, and are not deleted: {_some(topics)}")
     return deleted, warnings
 
 
@@ -197,9 +198,12 @@ class ResetApplication(NamedTuple):
             note = f"application {self.name} is at the requested offsets and has no internal topics to delete"
             return Plan(title, notes=(note,), warnings=tuple(warnings), cluster_id=snapshot.cluster_id)
         if is_live(state):
-            warnings.append("an instance that is still running will rejoin, and then fail or compute wrong results")
+            warnings.append(
+                "an application instance that is still running will rejoin the group, and then fail or compute wrong "
+                "results"
+            )
         warnings.append(
-            f"before the next start, delete the local state of every instance: the folder {self.name} in its "
+            f"before the next start, delete the local state of every instance: remove the folder {self.name} in its "
             "state.dir, or call KafkaStreams.cleanUp()"
         )
         change, commit = self._commit(state, offsets)

@@ -15,53 +15,86 @@ if TYPE_CHECKING:
 
 class ListedTierError(TypedDict):
     broker: int
-    partition: Annotated[int | None, "null: a task of the whole broker"]
-    task: Annotated[str, "upload, local retention, read, follower, deletion, metadata, settings or other"]
-    message: Annotated[str, "the last error of the task"]
-    hint: Annotated[str, "what to do; may be empty"]
-    since_ms: Annotated[int | None, "the first failure of the series, in ms since 1970; null: not reported"]
+    partition: Annotated[int | None, "the partition whose tiered storage task fails; null: a task of the whole broker"]
+    task: Annotated[
+        str,
+        "the tiered storage task that fails: upload, local retention, read, follower, deletion, metadata, settings or "
+        "other",
+    ]
+    message: Annotated[str, "the last error of the failing tiered storage task"]
+    hint: Annotated[str, "how to fix the error; may be empty"]
+    since_ms: Annotated[
+        int | None, "when the tiered storage task began to fail, in ms since 1970; null: not reported"
+    ]
 
 
 class ListedTier(TypedDict):
     name: Annotated[str, "TOPIC, or TOPIC:PARTITION with --partitions"]
     topic: str
-    partition: Annotated[int | None, "null: the sums of the topic"]
-    leader: Annotated[int | None, "null: the sums of the topic, or no leader"]
+    partition: Annotated[int | None, "the partition number; null in a row for a whole topic"]
+    leader: Annotated[int | None, "broker id of the partition's leader; null for a whole topic, or without a leader"]
     state: Annotated[
         str,
-        "failing (see errors), no leader, stopped (no uploads), uploading (has a backlog), ok, or enabled (the broker "
-        "reports neither backlog nor errors)",
+        "tiered storage state: failing (see errors), no leader, stopped (no uploads), uploading (has a backlog), ok, "
+        "or enabled (no error is known, and the backlog or the topic's settings are not reported)",
     ]
-    uploads: Annotated[bool, "false: uploads are stopped, and the remote records stay readable"]
-    local_bytes: Annotated[int | None, "on the leader's disk; null: not reported"]
-    remote_bytes: Annotated[int | None, "in remote storage; null: not reported"]
-    remote_only_bytes: Annotated[int | None, "in remote storage and not on the leader's disk; null: not reported"]
-    remote_only_records: Annotated[int | None, "offsets below the local start; null: not reported"]
-    remote_segments: Annotated[int | None, "null: not reported"]
-    backlog_bytes: Annotated[int | None, "closed segments that are not uploaded yet; null: not reported"]
-    backlog_segments: Annotated[int | None, "null: not reported"]
-    waiting_since_ms: Annotated[int | None, "last progress of the due upload, in ms since 1970; null: none known"]
-    start_offset: Annotated[int | None, "first offset of the log; null: a topic, or not reported"]
-    local_start_offset: Annotated[int | None, "first offset on the leader's disk; null: a topic, or not reported"]
-    tiered_end_offset: Annotated[int | None, "first offset that is not uploaded; null: a topic, or not reported"]
-    end_offset: Annotated[int | None, "the high watermark; null: a topic, or not reported"]
-    local_retention_ms: Annotated[int | None, "-1: no limit; null: not reported"]
-    local_retention_bytes: Annotated[int | None, "of each partition; -1: no limit; null: not reported"]
-    retention_ms: Annotated[int | None, "of local and remote records together; -1: no limit; null: not reported"]
-    retention_bytes: Annotated[int | None, "of each partition, local and remote; -1: no limit; null: not reported"]
-    errors: Annotated[list[ListedTierError], "failing tasks of leaders and followers"]
+    uploads: Annotated[
+        bool, "whether segments are uploaded; false: uploads are stopped, and the remote records stay readable"
+    ]
+    local_bytes: Annotated[int | None, "size of the segments on the leader's disk; null: not reported"]
+    remote_bytes: Annotated[int | None, "size of the segments in remote storage; null: not reported"]
+    remote_only_bytes: Annotated[
+        int | None, "size of the segments in remote storage that are not on the leader's disk; null: not reported"
+    ]
+    remote_only_records: Annotated[int | None, "number of offsets that are only in remote storage; null: not reported"]
+    remote_segments: Annotated[int | None, "number of segments in remote storage; null: not reported"]
+    backlog_bytes: Annotated[int | None, "size of the closed segments that are not uploaded yet; null: not reported"]
+    backlog_segments: Annotated[int | None, "number of closed segments that are not uploaded yet; null: not reported"]
+    waiting_since_ms: Annotated[
+        int | None, "when the pending upload last made progress, in ms since 1970; null: no pending upload is known"
+    ]
+    start_offset: Annotated[
+        int | None, "the partition's first offset, local or remote; null for a whole topic, or if not reported"
+    ]
+    local_start_offset: Annotated[
+        int | None, "first offset on the leader's disk; null for a whole topic, or if not reported"
+    ]
+    tiered_end_offset: Annotated[
+        int | None, "first offset that is not in remote storage yet; null for a whole topic, or if not reported"
+    ]
+    end_offset: Annotated[int | None, "the partition's high watermark; null for a whole topic, or if not reported"]
+    local_retention_ms: Annotated[
+        int | None, "how long records stay on the brokers' disks; -1: no limit; null: not reported"
+    ]
+    local_retention_bytes: Annotated[
+        int | None, "size limit of each partition on a broker's disk; -1: no limit; null: not reported"
+    ]
+    retention_ms: Annotated[
+        int | None, "how long records are kept, on disk or in remote storage; -1: no limit; null: not reported"
+    ]
+    retention_bytes: Annotated[
+        int | None, "size limit of each partition, local and remote records together; -1: no limit; null: not reported"
+    ]
+    errors: Annotated[list[ListedTierError], "the tiered storage tasks that fail on leaders and followers"]
 
 
 class ListedTierBroker(TypedDict):
     broker: int
     has_store: bool
-    url: Annotated[str | None, "the store; null: none, or the user may not describe the cluster's configs"]
-    pending_deletions: Annotated[int, "remote segments that the broker still has to delete"]
-    errors: Annotated[list[ListedTierError], "failing tasks of the broker as a whole"]
+    url: Annotated[
+        str | None,
+        "URL of the broker's remote store; null: no store, or the user may not describe the cluster's configs",
+    ]
+    pending_deletions: Annotated[int, "number of remote segments that the broker still has to delete"]
+    errors: Annotated[
+        list[ListedTierError], "the broker's failing tiered storage tasks that concern no single partition"
+    ]
 
 
 class OfTieredCluster(OfCluster):
-    brokers: Annotated[list[ListedTierBroker], "the brokers that report their tiered storage: logctl nodes"]
+    brokers: Annotated[
+        list[ListedTierBroker], "the brokers that report their tiered storage status; Apache Kafka brokers do not"
+    ]
 
 
 _SUMS: Final = (

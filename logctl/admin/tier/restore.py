@@ -51,7 +51,7 @@ class RestoreRequest(NamedTuple):
         for name, value in KEPT_SETTINGS.items():
             if self.create.configs.get(name, value) != value:
                 raise UsageError(
-                    f"a restore needs {name}={value}, so that the cluster keeps the records as they are",
+                    f"a restore needs {name}={value}, so that the cluster neither deletes nor changes restored records",
                     f"change {name} after the restore with `logctl config set`",
                 )
 
@@ -64,10 +64,12 @@ class RestoreRequest(NamedTuple):
         if not self.skip_damaged:
             refuse_faults(selections)
         if not any(selection.ranges for selection in selections):
-            raise OperationFailed(f"{folder} in {store.url} has no complete segment", "check the URL and the topic id")
+            message = f"the folder {folder} in {store.url} has no complete segment to restore"
+            raise OperationFailed(message, "check the store's URL and the topic id")
         needed = selections[-1].number + 1
         if (self.create.partitions or needed) < needed:
-            raise UsageError(f"the store has partition {needed - 1} of {self.topic}", f"give --partitions {needed}")
+            message = f"--partitions is too low: the remote store has partition {needed - 1} of topic {self.topic}"
+            raise UsageError(message, f"give --partitions {needed}")
         topic = observe(session.cluster, self.create.wants(), session.deadline).topics.get(self.create.name)
         if topic is None:
             return RestoreTopic(self, store.url, folder, selections, _timestamp_settings(session, self.create.name))
@@ -103,7 +105,7 @@ class RestoreRequest(NamedTuple):
         source = RestoredBatches(store, selection, (lambda sentence: None) if self.skip_damaged else None)
         first = next((batch for part in selection.ranges for batch in source.of(part)), None)
         if first is None:
-            raise other_records(place, "the store has no records of this partition")
+            raise other_records(place, "the remote store has no records of this partition")
         TargetRecords(session.cluster, place, (0, min(end, first.header.count)), session.deadline).expect(first)
 
 
@@ -150,7 +152,7 @@ class RestoreTopic(NamedTuple):
         size = size_text(sum(one.size_bytes for one in used))
         sentence = f"copy the records of {segments} ({size}) from {self.folder} in {self.shown_url} to topic {name}"
         if self.found_records:
-            sentence += f", behind the {counted(self.found_records, 'record')} of an earlier run"
+            sentence += f", after the {counted(self.found_records, 'record')} that an earlier restore wrote"
         about = (resource, Resource("topic", name)) if creation.steps else (resource,)
         return Plan(
             f"restore topic {request.topic}" + (f" as {name}" if name != request.topic else ""),
@@ -167,7 +169,8 @@ class RestoreTopic(NamedTuple):
         if asked.name in snapshot.topics:
             plan = asked._replace(if_not_exists=True).plan(snapshot)
             if plan.warnings:
-                raise UsageError("; ".join(plan.warnings), "leave out the option, or name a new topic with --as NAME")
+                hint = "leave out the option that differs from the topic, or name a new topic with --as NAME"
+                raise UsageError("; ".join(plan.warnings), hint)
             return plan
         # A batch is not larger than its segment; the largest is known only when all bytes are read.
         largest = max(part.size_bytes for one in self.selections for part in one.ranges)
@@ -178,15 +181,15 @@ class RestoreTopic(NamedTuple):
 
     def _warnings(self) -> Iterator[str]:
         yield (
-            "the store lacks the records that were never uploaded, usually the newest, and may still have records that "
-            "were trimmed or had expired"
+            "the restored topic will lack the records that were never uploaded, usually the newest, and may contain "
+            "records that had been deleted or had expired"
         )
         if any(one.extent[0] or one.aborted or one.gaps for one in self.selections):
-            yield "offsets change: each partition starts at 0, so committed offsets of the old topic do not apply"
+            yield "restored records get new offsets from 0, so committed offsets of the old topic do not apply"
         if self.request.create.partitions is None and not self.found_records:
             yield (
                 f"the highest partition in the store is {self.selections[-1].number}; if the topic had more "
-                "partitions, give their number with --partitions, so that new keys go to the same partitions"
+                "partitions, give their number with --partitions, so that each key maps to the same partition as before"
             )
         details = [line for one in self.selections for line in _partition_warnings(one)]
         yield from details[:_WARNINGS_SHOWN]
@@ -199,7 +202,8 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
     if undecided := selection.undecided:
         yield (
             f"partition {selection.number}: the records of {counted(len(undecided), 'transaction')} are left out, "
-            f"because the store lacks the outcome; first offsets: {listed(sorted(one[1] for one in undecided))}"
+            "because the store has no commit or abort marker for them; "
+            f"first offset of each transaction: {listed(sorted(one[1] for one in undecided))}"
         )
     yield from selection.warnings
 

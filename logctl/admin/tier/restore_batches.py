@@ -14,7 +14,7 @@ from logctl.tier.store import ObjectDamaged, ObjectStore
 from logctl.wire import compression, records
 from logctl.wire.errors import WireError
 
-SKIP_HINT: Final = "repair the objects, or add --skip-damaged to restore the other records"
+SKIP_HINT: Final = "repair the objects in the remote store, or add --skip-damaged to restore the other records"
 _READ_AHEAD_THREADS: Final = 3
 
 

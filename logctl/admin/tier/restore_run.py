@@ -30,7 +30,7 @@ KEPT_SETTINGS: Final = {
 
 _PROGRESS_S: Final = 0.2
 _CHECKPOINT_BYTES: Final = 16 << 20
-_REPEAT_HINT: Final = "repeat the command: it continues behind the restored records"
+_REPEAT_HINT: Final = "repeat the command: the restore continues after the records already restored"
 
 
 def restored_resource(topic: str) -> Resource:
@@ -41,16 +41,16 @@ def check_target(topic: Topic, folder: str, partitions: int) -> None:
     """Raises Declined for an existing topic that cannot take the records."""
     hint = "restore into a new topic with --as NAME"
     if topic.internal:
-        raise Declined(f"topic {topic.name} is an internal topic", hint)
+        raise Declined(f"cannot restore into topic {topic.name}, which is an internal topic", hint)
     if folder == topic_folder(topic.name, topic.topic_id):
-        raise Declined(f"topic {topic.name} is the topic that uploaded these segments", hint)
+        raise Declined(f"cannot restore into topic {topic.name}, which is the source of the segments to restore", hint)
     if len(topic.partitions) < partitions:
         has = counted(len(topic.partitions), "partition")
         raise Declined(f"topic {topic.name} exists with {has}, and the restore needs {partitions}", hint)
     configs = topic.configs or {}
     if lacking := [f"{name}={value}" for name, value in KEPT_SETTINGS.items() if configs.get(name) != value]:
         raise Declined(
-            f"topic {topic.name} exists without the settings that keep restored records: {', '.join(lacking)}",
+            f"topic {topic.name} lacks the settings that keep restored records unchanged: {', '.join(lacking)}",
             f"{hint}, or give an empty topic these settings",
         )
 
@@ -80,7 +80,7 @@ class _RestoreRun:
         self._has_faults = bool(arguments["has_faults"])
         self._sources: list[RestoredBatches] = []
         if topic_of_folder(self._folder) is None or not self._planned:
-            raise ValueError("the folder or the partitions are not those of a topic")
+            raise ValueError("the restore step names no topic folder of the store, or no partitions")
         self._store = open_named_store(arguments["url"], arguments["store_settings"])
         self._topic_id = bytes(16)
         self._skipped: dict[str, None] = {}
@@ -109,7 +109,7 @@ class _RestoreRun:
         ends = self._end_offsets(self._target())
         for number in ends.keys() - self._planned.keys():
             if ends[number]:
-                raise other_records((self._topic, number), "the store has no records of this partition")
+                raise other_records((self._topic, number), "the remote store has no records of this partition")
         resumptions = {}
         for selection in selections:
             resumptions[selection.number] = yield from self._compare(selection, ends[selection.number])
@@ -131,7 +131,8 @@ class _RestoreRun:
         selections = select_records(self._store, self._folder, lambda *_: self._stop_if_cancelled(), newest)
         found = {one.number: {"newest": one.newest, "offsets": one.extent} for one in selections}
         if found != self._planned:
-            raise StalePlan(f"the segments in {self._folder} have changed since the preview", "repeat the command")
+            message = f"the segments in the store's folder {self._folder} have changed since the preview"
+            raise StalePlan(message, "repeat the command")
         if not self._skips_damage:
             refuse_faults(selections)
         return selections
@@ -180,7 +181,8 @@ class _RestoreRun:
                 return _Resumption(position, end_offset - position.target_offset)
             position = position._replace(ranges=position.ranges + 1, target_offset=target.offset)
         if not target.is_exhausted:
-            raise other_records(place, f"the restore ends at offset {target.offset}, and the partition at {end_offset}")
+            detail = f"the restore ends at offset {target.offset}, but the partition ends at offset {end_offset}"
+            raise other_records(place, detail)
         return _Resumption(position)
 
     def _write(self, selection: PartitionSelection, resumption: _Resumption) -> Generator[Event, None, int]:
@@ -231,7 +233,7 @@ class _RestoreRun:
         if found:
             sentence += f", of which an earlier run had written {found}"
         if (unused := offsets - total - damaged) > 0:
-            sentence += f"; {counted(unused, 'stored offset')} had no committed record"
+            sentence += f"; {counted(unused, 'offset')} in the remote store had no committed record to restore"
         lost = [counted(self._lost_offsets + damaged, "offset")] if self._lost_offsets + damaged else []
         if self._unknown_ends:
             number = "an unknown number" if lost else "an unknown number of offsets"

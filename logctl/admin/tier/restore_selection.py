@@ -172,7 +172,7 @@ def _fill(
             end = one.manifest.segment.end_offset if one.manifest else None
             selection.unusable.append((one.name.start_offset, end))
         elif one.fault is not None:
-            selection.warnings.append(f"{one.fault.message}; other segments replace this segment")
+            selection.warnings.append(f"{one.fault.message}; the restore does not need this segment")
     selection.faults += [
         f"No usable segment has offsets {first} to {end - 1} of partition {selection.number}"
         for first, end in selection.gaps

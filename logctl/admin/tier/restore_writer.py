@@ -37,7 +37,7 @@ def new_producer(cluster: Cluster, deadline: Deadline) -> tuple[int, int]:
     request, backoff = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=0x7FFFFFFF), Backoff()
     while code := (response := cluster.ask(request, deadline)).error_code:
         if deadline.expired or not errors.describe(code).retriable:
-            raise refusal("cannot get a producer id", code)
+            raise refusal("cannot get a producer id for the restore", code)
         backoff.pause(deadline)
     return response.producer_id, response.producer_epoch
 
@@ -149,7 +149,7 @@ class PartitionAppender:
             raise refusal(self._where, code, answer.error_message, hint)
         if code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER:
             hint = "repeat the command when no other restore of this topic is running"
-            raise OperationFailed(f"{self._where} no longer ends at offset {sent.offset}", hint)
+            raise OperationFailed(f"{self._where} no longer ends at offset {sent.offset}, as the restore expects", hint)
         if code and errors.describe(code).retriable:
             return refusal(self._where, code, answer.error_message)
         if code not in (errors.NONE, errors.DUPLICATE_SEQUENCE_NUMBER):

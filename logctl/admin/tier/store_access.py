@@ -30,7 +30,7 @@ def open_named_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
     scheme, _, path, _ = parse_url(url)
     for name, value in settings.items():
         if name not in _SETTINGS:
-            raise UsageError(f"--tier-config: {name} is not a setting of credentials", f"use {', '.join(_SETTINGS)}")
+            raise UsageError(f"--tier-config: {name} is not a credential setting", f"use {', '.join(_SETTINGS)}")
         if scheme == "file" or _SCHEMES.get(name.split(".")[3], scheme) != scheme:
             raise UsageError(f"--tier-config: {name} has no effect on a {scheme}:// store", "leave out the setting")
         if name == names.INSTANCE_METADATA and value.lower() not in ("true", "false"):
@@ -42,7 +42,7 @@ def open_named_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
             )
     if scheme == "file" and not os.path.isdir(path):
         hint = "mount the store's volume, or name its folder on this machine with --tier"
-        raise UsageError(f"the store {path} is not a folder on this machine", hint)
+        raise UsageError(f"the remote store {path} is not a folder on this machine", hint)
     return open_store(url, settings)
 
 
@@ -52,19 +52,19 @@ def reported_url(session: Session) -> str:
     cluster = session.cluster
     brokers = cluster.refresh(session.deadline).brokers
     if not cluster.offers("DescribeTieredStorage"):
-        raise UsageError("the brokers of this cluster do not report their store", _NAME_STORE)
+        raise UsageError("the brokers of this cluster do not report the URL of their remote store", _NAME_STORE)
     requests = dict.fromkeys(brokers, DescribeTieredStorageRequest(topics=[]))
     answers = cluster.scatter(requests, session.deadline).answers.values()
     urls = sorted({parse_url(answer.url).text for answer in answers if answer.url})
     if not urls:
-        message = "no broker reports a store: tiered storage is off, or this user may not see its URL"
+        message = "no broker reports a remote store: tiered storage is off, or this user may not see the store's URL"
         raise UsageError(message, _NAME_STORE)
     if len(urls) > 1:
-        raise UsageError(f"the brokers report different stores: {', '.join(urls)}", _NAME_STORE)
+        raise UsageError(f"the brokers report different remote stores: {', '.join(urls)}", _NAME_STORE)
     if parse_url(urls[0]).names_server:
         raise UsageError(
-            f"the brokers report the store {urls[0]}, and your credentials are sent only to a server that you name",
+            f"the brokers report the store {urls[0]}, but logctl sends your credentials only to a server that you name",
             f"if you trust this server, add {shell_words.join(['--tier', urls[0]])}",
         )
-    session.front_end.note(f"reading {urls[0]}, the store that the brokers report")
+    session.front_end.note(f"reading {urls[0]}, the remote store that the brokers report")
     return urls[0]

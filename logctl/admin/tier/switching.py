@@ -167,7 +167,7 @@ class EnableTier(NamedTuple):
         tier = topic_tier(self.topic, after)
         local = limits_text(tier.local_retention_ms, tier.local_retention_bytes)
         total = limits_text(tier.retention_ms, tier.retention_bytes)
-        deleted = f"records beyond {total} are deleted from the disks and from remote storage"
+        deleted = f"records beyond the total retention ({total}) are deleted from the disks and from remote storage"
         return (
             f"topic {self.topic}: closed segments are uploaded; the disks keep "
             f"{'all records' if local == 'unlimited' else f'{local} of each partition'}; "
@@ -211,7 +211,7 @@ class DisableTier(NamedTuple):
         tier = topic_tier(self.topic, settings.values)
         total = limits_text(tier.retention_ms, tier.retention_bytes)
         summary = f"topic {self.topic}: uploads stop, and the remote records stay readable"
-        warning = f"new records of topic {self.topic} stay on the disks for its total retention ({total})"
+        warning = f"new records of topic {self.topic} stay on the brokers' disks for the total retention ({total})"
         return settings.tier_plan(title, edits, step)._replace(summary=(summary,), warnings=(warning,))
 
     def _deletion(self, title: str, settings: _TopicSettings) -> Plan:

@@ -192,7 +192,7 @@ class _TierVerifier:
             try:
                 return check_segment(self._store, segment, sizes, self._advance if self._read_all else None)
             except objects.TransformedSegment as error:
-                return OperationFailed(error.message, "verify this topic with the tools of the plugin")
+                return OperationFailed(error.message, "verify this topic with the tools of the plugin that uploaded it")
 
         for segment, faults in zip(finished, contents.in_parallel(examine, finished), strict=True):
             self._done_segments += 1
@@ -208,7 +208,7 @@ class _TierVerifier:
     def _advance(self, size_bytes: int) -> None:
         """Called by all threads."""
         if self._has_ended or self._session.deadline.cancelled:
-            raise Cancelled("the check was cancelled")
+            raise Cancelled("the verification of tiered storage was cancelled")
         with self._lock:
             self._done_bytes += size_bytes
             if time.monotonic() - self._shown_s >= _PROGRESS_S:
@@ -258,7 +258,7 @@ class _TierVerifier:
                 continue
             with suppress(ObjectMissing):  # a broker removes an upload that has ended after its segment's deletion
                 self._store.size(key)
-                problem = f"The object {key} ({size_text(size)}) belongs to no segment of the metadata"
+                problem = f"The object {key} ({size_text(size)}) belongs to no segment in the remote log metadata"
                 yield _finding("orphaned", name.partition if name else None, problem, key)
 
     def _uncovered(self, check: _TopicCheck, topic: Topic) -> Iterator[TierFinding]:
@@ -269,7 +269,7 @@ class _TierVerifier:
             segments = self._metadata.catalogue[RemotePartition(check.name, check.topic_id, number)].finished
             for first, end in [*sorted(self._valid_ranges(segments)), (local_start, local_start)]:
                 if start < (gap_end := min(first, local_start)):
-                    problem = f"Offsets {start} to {gap_end - 1} are neither local nor in a remote segment"
+                    problem = f"Offsets {start} to {gap_end - 1} are neither on disk nor in a remote segment"
                     yield _finding("uncovered", number, problem, None, start, gap_end)
                 start = max(start, end)
 

@@ -15,30 +15,35 @@ TierFindingKind = Literal["missing", "damaged", "uncovered", "orphaned"]
 
 class TierFinding(TypedDict):
     kind: Annotated[
-        TierFindingKind, "uncovered: offsets that are neither local nor in a segment; orphaned: an object of no segment"
+        TierFindingKind,
+        "kind of fault: missing or damaged (an object), uncovered (offsets that are neither on disk nor in a remote "
+        "segment) or orphaned (an object that belongs to no segment)",
     ]
     partition: int | None
     first_offset: int | None
     last_offset: int | None
-    key: Annotated[str | None, "the object, relative to the URL of the store"]
+    key: Annotated[str | None, "key of the affected object, relative to the URL of the store"]
     problem: str
 
 
 class VerifiedTier(TypedDict):
     name: Annotated[str, "the topic"]
     topic_id: str
-    deleted: Annotated[bool, "the topic no longer exists under this id"]
-    verdict: Annotated[Literal["ok", "faulty", "unknown"], "unknown: no finding, but an error left a part unchecked"]
-    segments: Annotated[int, "uploaded segments that were checked"]
-    size_bytes: Annotated[int, "the record batches of these segments"]
+    deleted: Annotated[bool, "whether the topic with this topic id has been deleted"]
+    verdict: Annotated[
+        Literal["ok", "faulty", "unknown"],
+        "result of the topic's check; unknown: no fault was found, but an error left a part unchecked",
+    ]
+    segments: Annotated[int, "number of uploaded segments that were checked"]
+    size_bytes: Annotated[int, "size of the record batches in the checked segments"]
     findings: list[TierFinding]
 
 
 class OfVerifiedStore(OfCluster):
     url: str
-    read_all: Annotated[bool, "all bytes were read"]
+    read_all: Annotated[bool, "whether the check read the whole content of the segments (--read-all)"]
     not_checked: list[str]
-    other_folders: Annotated[list[str], "folders of topic ids that this cluster's metadata lacks"]
+    other_folders: Annotated[list[str], "folders in the store whose topic ids are not in this cluster's metadata"]
 
 
 def _headline(item: Mapping[str, Any]) -> str:

@@ -66,7 +66,7 @@ def _check_epoch(segment: RemoteSegment, header: records.BatchHeader) -> None:
     """The checksum of a batch does not cover its leader epoch."""
     at = bisect_right(segment.epochs, header.base_offset, key=lambda entry: entry[1])
     if at and header.leader_epoch not in (-1, segment.epochs[at - 1][0]):
-        raise records.CorruptBatch("The leader epoch of a record batch differs from the manifest")
+        raise records.CorruptBatch("The leader epoch of a record batch differs from the segment's manifest")
 
 
 class _IndexCheck:

@@ -117,11 +117,11 @@ class CreateTopic(NamedTuple):
             )
         state = existing.state()
         differences = [
-            f"topic {self.name} has {key.replace('_', ' ')} {state[key]}, not {wanted}"
+            f"topic {self.name} has {key.replace('_', ' ')} {state[key]}, not the requested {wanted}"
             for key, wanted in self._after().items()
             if not isinstance(wanted, Mapping) and state[key] != wanted
         ] + [
-            f"topic {self.name} has {key}={state['configs'].get(key, '(default)')}, not {value}"
+            f"topic {self.name} has {key}={state['configs'].get(key, '(default)')}, not the requested {value}"
             for key, value in self.configs.items()
             if not same_value(key, snapshot.types.get(key, "unknown"), state["configs"].get(key), value)
         ]
@@ -197,9 +197,9 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
 
 
 _LOST_BY_GROWTH: Final = {
-    "__consumer_offsets": "most groups lose their committed offsets, because they are looked for in other partitions",
+    "__consumer_offsets": "most groups lose their committed offsets, because group ids map to other partitions",
     "__transaction_state": "most open transactions cannot be committed any more, and earlier producers are not fenced",
-    METADATA_TOPIC: "most remote segments become unreadable, because they are looked for in other partitions",
+    METADATA_TOPIC: "most remote segments become unreadable, because brokers seek their metadata in other partitions",
 }
 
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 _NOT_COPIED: Final = {
     **dict.fromkeys(OF_A_MOVE, "is a temporary reassignment throttle"),
-    COPY_DISABLE: "only stops or resumes the uploads of that topic",
+    COPY_DISABLE: "only stops or resumes that topic's uploads to remote storage",
 }
 
 

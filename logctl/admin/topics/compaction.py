@@ -285,8 +285,8 @@ class TriggerCompaction(NamedTuple):
         )
         step = Step(BY_SETTINGS, sentence, {**arguments, "before": before}, Risk.DISRUPTIVE)
         warnings = [
-            f"topic {name} already has {temporary}, and keeps these values; if an interrupted "
-            "`logctl compact trigger` on another machine set them, run `logctl compact restore` on that machine"
+            f"topic {name} already has {temporary}, so these values will remain after the compaction; if an "
+            "interrupted `logctl compact trigger` on another machine set them, run `logctl compact restore` there"
             for name in topics
             if before[name] == TEMPORARY
         ]
@@ -353,10 +353,11 @@ def _explain(topic: str, leaders: Sequence[CompactedReplica], sizes: LogSizes, o
     held = [one for one in leaders if one.held_by in _RELEASED_BY]
     if held and not sizes.has_shrunk(topic) and outcomes[resource] is None:
         cause = held[0].held_by or ""
-        reason = f"{size_text(sum(one.held_bytes or 0 for one in held))} are held back by {cause}"
+        size = size_text(sum(one.held_bytes or 0 for one in held))
+        reason = f"{size} of records cannot be compacted yet because of {cause}"
         outcomes[resource] = sizes.nothing_removed(topic, reason, _RELEASED_BY[cause])
     has_grown = any(name == topic for name, _ in sizes.grown)
-    reason = "new records arrived meanwhile" if has_grown else "nothing to remove, each record is the newest of its key"
+    reason = "records were written during compaction" if has_grown else "each record is already the newest of its key"
     outcomes.sentences[resource] = sizes.sentence(topic, reason)
 
 

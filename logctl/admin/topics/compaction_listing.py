@@ -16,16 +16,19 @@ class ListedCompaction(TypedDict):
     name: Annotated[str, "TOPIC:PARTITION"]
     topic: str
     partition: int
-    broker: Annotated[int, "id of the broker that holds the replica; -1: no leader"]
+    broker: Annotated[int, "id of the broker that holds the replica; -1: the partition has no leader"]
     state: Annotated[
         str,
-        "compaction state: cleaning, triggered, due (dirty ratio exceeded), dirty, held (cannot be compacted yet), "
-        "clean, failed, no leader or unknown",
+        "compaction state: cleaning, triggered (compaction was requested), due (above min.cleanable.dirty.ratio), "
+        "dirty (not due yet), held (cannot be compacted yet), clean, failed, no leader or unknown",
     ]
     size_bytes: Annotated[int | None, "size of the replica's log segments; null: not reported"]
-    dirty_bytes: Annotated[int | None, "bytes that can be compacted now; null: not reported"]
-    held_bytes: Annotated[int | None, "bytes that cannot be compacted yet; null: not reported"]
-    held_by: Annotated[str | None, "why compaction waits: active segment, last stable offset or min.compaction.lag.ms"]
+    dirty_bytes: Annotated[int | None, "bytes of the replica that can be compacted now; null: not reported"]
+    held_bytes: Annotated[int | None, "bytes of the replica that cannot be compacted yet; null: not reported"]
+    held_by: Annotated[
+        str | None,
+        "why part of the replica cannot be compacted yet: active segment, last stable offset or min.compaction.lag.ms",
+    ]
     dirty_ratio: Annotated[float | None, "uncompacted share of the cleanable log, from 0 to 1; null: not reported"]
     min_dirty_ratio: Annotated[float | None, "the dirty ratio at which compaction starts"]
     first_dirty_offset: Annotated[int | None, "first offset that is not compacted yet; null: not reported"]

@@ -66,7 +66,7 @@ class Trim(NamedTuple):
             raise UsageError("no partition was named")
         for place, offset in self.cuts.items():
             if offset < 0:
-                raise UsageError(f"{place_text(place)}: {offset} is not a valid offset")
+                raise UsageError(f"partition {place_text(place)}: {offset} is not a valid offset")
 
     def wants(self) -> Wants:
         return Wants(looks=tuple(_log(place) for place in self.cuts))
@@ -140,11 +140,11 @@ def _step(topic: str, cuts: Mapping[TopicPartition, tuple[int, Mapping[str, Any]
     sizes = [_share(offset, state) for offset, state in mine.values()]
     about = "" if None in sizes else f", about {sum(filter(None, sizes)):,} bytes"
     where = ", ".join(
-        f"{number} before offset {offset}" for (_, number), (offset, _) in list(mine.items())[:_NAMED_AT_MOST]
+        f"partition {number} before offset {offset}" for (_, number), (offset, _) in list(mine.items())[:_NAMED_AT_MOST]
     )
     more = "" if len(mine) <= _NAMED_AT_MOST else f" and {len(mine) - _NAMED_AT_MOST} more"
     noun = "record" if records == 1 else "records"
-    sentence = f"delete {records:,} {noun} of topic {topic}{about}: partition {where}{more}"
+    sentence = f"delete {records:,} {noun} of topic {topic}{about}: {where}{more}"
     arguments = {"cuts": [[name, number, offset] for (name, number), (offset, _) in mine.items()]}
     return Step("log.trim", sentence, arguments, Risk.DESTRUCTIVE, tuple(map(_log, mine)))
 
@@ -251,7 +251,7 @@ def read_cuts(text: str, path: str) -> dict[TopicPartition, int]:
     "version": 1}; -1 for the end. Raises UsageError that names the file and the line or the entry."""
     document, entries = read_partition_file(text, path, _FORM)
     if document.get("version", 1) != 1:
-        raise UsageError(f"{path}: file format version {document['version']!r} is not supported", _FORM)
+        raise UsageError(f"{path}: file format version {document['version']!r} is not supported; use 1", _FORM)
     return {one.place: whole_number(one.fields, "offset", _LATEST, one.where, _FORM) for one in entries}
 
 
@@ -374,7 +374,8 @@ def _outcome(place: TopicPartition, code: int) -> LogctlError | None:
 
 def _no_leader(place: TopicPartition) -> LogctlError:
     return OperationFailed(
-        f"{place_text(place)} has no leader", "run `logctl partition list --offline` to find the brokers to start"
+        f"partition {place_text(place)} has no leader",
+        "run `logctl partition list --offline` to find the brokers to start",
     )
 
 

@@ -26,7 +26,7 @@ from logctl.wire import errors
 
 _NAMED_AT_MOST: Final = 5
 _IN_SYNC: Final = "run `logctl partition list --no-preferred-leader` to see the in-sync replicas"
-_HOPE: Final = f"{_IN_SYNC}; start the brokers that are missing"
+_HOPE: Final = f"{_IN_SYNC}; start the offline brokers"
 
 
 class ElectionType(Enum):
@@ -126,7 +126,7 @@ class Elect(NamedTuple):
         unclean = self.kind is ElectionType.UNCLEAN
         change = "any live replica the leader" if unclean else "the preferred replica the leader"
         sentence = f"make {change} of {_listed(places)}" + (
-            ", losing the records that the replica lacks" if unclean else ""
+            ", losing the records that the new leader lacks" if unclean else ""
         )
         arguments = {"kind": self.kind.name.lower(), "partitions": [list(place) for place in places]}
         risk = Risk.DESTRUCTIVE if unclean else Risk.SAFE
@@ -135,7 +135,7 @@ class Elect(NamedTuple):
     def _warnings(self, places: list[TopicPartition]) -> tuple[str, ...]:
         if self.kind is ElectionType.PREFERRED:
             return ()
-        return (f"acknowledged records can be lost permanently if the new leader lacks them, in {_listed(places)}",)
+        return (f"acknowledged records of {_listed(places)} can be lost permanently if the new leader lacks them",)
 
 
 def _resource(place: TopicPartition) -> Resource:
@@ -241,7 +241,7 @@ def _codes(response: Any) -> Iterable[int]:
 
 _HINTS: Final = {
     errors.PREFERRED_LEADER_NOT_AVAILABLE: _IN_SYNC,
-    errors.ELIGIBLE_LEADERS_NOT_AVAILABLE: "start a broker that has a replica, and try again",
+    errors.ELIGIBLE_LEADERS_NOT_AVAILABLE: "start a broker that has a replica of the partition, and try again",
 }
 
 

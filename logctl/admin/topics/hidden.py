@@ -44,7 +44,7 @@ def _denied(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> set[s
 
 
 def hidden_text(count: int) -> str:
-    return f"{counted(count, 'topic')} that this user may not describe"
+    return f"{counted(count, 'topic')} that the current user is not authorized to describe"
 
 
 def hidden_topics(broker: int) -> Resource:

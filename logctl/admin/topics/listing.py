@@ -101,15 +101,17 @@ class BrokerSize(TypedDict):
 
 
 class RemoteSize(TypedDict, total=False):
-    remote_bytes: Annotated[int | None, "of a tiered topic: size in remote storage; null: not reported"]
-    remote_only_records: Annotated[int | None, "of a tiered topic: offsets below the local start; null: not reported"]
-    total_bytes: Annotated[int | None, "of a tiered topic: size of all its records, local or remote; null: unknown"]
+    remote_bytes: Annotated[int | None, "size of a tiered topic's segments in remote storage; null: not reported"]
+    remote_only_records: Annotated[
+        int | None, "number of a tiered topic's offsets that are only in remote storage; null: not reported"
+    ]
+    total_bytes: Annotated[int | None, "size of all records of a tiered topic, local or remote; null: unknown"]
 
 
 class SizedTopic(RemoteSize):
     name: str
     partitions: int
-    leader_size_bytes: Annotated[int | None, "size of the topic's leader replicas; null if any size is unknown"]
+    leader_size_bytes: Annotated[int | None, "size of the topic's leader replicas; null if a leader's size is unknown"]
     size_bytes: Annotated[int, "disk space used by all reported replicas of the topic"]
     complete: Annotated[bool, "whether every broker with a replica of the topic reported its size"]
     brokers: list[BrokerSize]

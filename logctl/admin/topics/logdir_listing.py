@@ -17,8 +17,10 @@ class ListedLogDir(TypedDict):
     path: Annotated[str, "absolute path of the log directory on the broker's machine"]
     total_bytes: Annotated[int | None, "size of the log directory's volume; null: not reported"]
     usable_bytes: Annotated[int | None, "free space on the log directory's volume; null: not reported"]
-    used_bytes: Annotated[int | None, "bytes of the replicas' segments; null when the directory has failed"]
-    replicas: Annotated[int | None, "replica count, including future replicas; null when the directory has failed"]
+    used_bytes: Annotated[int | None, "size of all segments in the log directory; null if the directory has failed"]
+    replicas: Annotated[
+        int | None, "number of replicas in the log directory, including future replicas; null if the directory failed"
+    ]
     cordoned: Annotated[bool, "whether the log directory is closed to new replicas"]
     error: Annotated[str, "Kafka's error name if the log directory is offline; otherwise empty"]
 
@@ -30,7 +32,10 @@ class HeldReplica(TypedDict):
     topic: str
     partition: int
     size_bytes: Annotated[int, "size of the replica's log segments"]
-    offset_lag: Annotated[int, "records behind the high watermark; for a future replica, behind the current replica"]
+    offset_lag: Annotated[
+        int,
+        "number of offsets by which the replica lags the high watermark, or a future replica lags the current replica",
+    ]
     is_future: Annotated[bool, "whether this is a future replica: the copy made by a move between log directories"]
 
 

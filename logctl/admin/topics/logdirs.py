@@ -149,7 +149,7 @@ def _sorted_out(gathered: Gathered) -> tuple[list[BrokerLogDir], dict[str, Logct
         if code == errors.NONE and not response.results:
             code = errors.CLUSTER_AUTHORIZATION_FAILED
         if code != errors.NONE:
-            failures[f"broker {node}"] = refusal(f"log directories of broker {node}", code)
+            failures[f"broker {node}"] = refusal(f"cannot describe the log directories of broker {node}", code)
         found += sorted((log_dir_from(node, result) for result in response.results), key=lambda one: one.path)
     for one in found:
         if one.failure is not None:

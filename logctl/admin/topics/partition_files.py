@@ -33,7 +33,7 @@ def read_partition_file(text: str, path: str, form: str) -> PartitionFile:
     document = parse(text, path, form)
     listed = document.get("partitions") if isinstance(document, dict) else None
     if not isinstance(listed, list):
-        raise UsageError(f"{path}: an object with a list `partitions` was expected", form)
+        raise UsageError(f"{path}: the file must hold a JSON object with a list `partitions`", form)
     entries: dict[TopicPartition, Entry] = {}
     for index, fields in enumerate(listed):
         where = f"{path}, partitions[{index}]"
@@ -46,7 +46,7 @@ def read_partition_file(text: str, path: str, form: str) -> PartitionFile:
 
 def _place_in(fields: Any, where: str, form: str) -> TopicPartition:
     if not isinstance(fields, dict):
-        raise UsageError(f"{where}: an object was expected", form)
+        raise UsageError(f"{where}: the entry must be a JSON object with `topic` and `partition`", form)
     if not isinstance(fields.get("topic"), str):
         raise UsageError(f"{where}: `topic` is missing or is not a string", form)
     return fields["topic"], whole_number(fields, "partition", 0, where, form)
@@ -58,5 +58,5 @@ def whole_number(fields: Mapping[str, Any], name: str, least: int, where: str, f
     if isinstance(number, str) and number.isascii() and number.isdigit():
         number = int(number)
     if not isinstance(number, int) or isinstance(number, bool) or number < least:
-        raise UsageError(f"{where}: `{name}` is missing, or not a number of {least} or more", form)
+        raise UsageError(f"{where}: `{name}` is missing or invalid: the value must be an integer >= {least}", form)
     return number

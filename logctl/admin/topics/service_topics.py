@@ -27,42 +27,42 @@ _CONTENTS: Final = {
     "schemas": ServiceContent(
         "the schemas of a schema registry",
         "schemas are lost, records written with them become unreadable, and their ids may be given to other schemas",
-        "the registry needs exactly one partition, and will not start again",
+        "the registry needs this topic to have exactly one partition, and will fail to start",
     ),
     "config": ServiceContent(
         "the connectors of a Connect cluster",
         "connectors and their settings are lost",
-        "workers need exactly one partition, and will not start again",
+        "Connect workers need this topic to have exactly one partition, and will fail to start",
     ),
     "offset": ServiceContent(
         "the source offsets of a Connect cluster",
-        "source connectors lose their positions, and repeat or skip data",
-        "keys move to other partitions, so source connectors may resume from outdated positions",
+        "source connectors lose their source offsets, and repeat or skip data",
+        "keys move to other partitions, so source connectors may resume from outdated source offsets",
     ),
     "status": ServiceContent(
         "the connector states of a Connect cluster",
-        "the states and active topics of connectors are lost until they are reported again",
-        "keys move to other partitions, so workers may report outdated states",
+        "the states and active topics of connectors are lost until the workers report them again",
+        "keys move to other partitions, so workers may report outdated connector states",
     ),
     "sql definitions": ServiceContent(
-        "the streams, tables and continuous queries of SQL",
-        "the definitions are lost, and the SQL service terminates the continuous queries",
-        "SQL needs exactly one partition, and will not read the definitions again",
+        "the streams, tables and continuous queries defined in logctl SQL",
+        "the stream, table and query definitions are lost, and the SQL service terminates the continuous queries",
+        "logctl SQL needs this topic to have exactly one partition, and will no longer read the topic",
     ),
     "sql status": ServiceContent(
-        "the states of SQL's continuous queries",
+        "the states of continuous SQL queries",
         "the states and counters of the queries are lost until the SQL service reports them again",
-        "the SQL service needs exactly one partition, and will not start again",
+        "the SQL service needs this topic to have exactly one partition, and will fail to start",
     ),
     "mirror": ServiceContent(
         "the state of a mirror",
-        "the mirror can neither continue nor translate offsets; `logctl mirror delete` removes a mirror as a whole",
-        "the mirror needs exactly one partition, and will not start again",
+        "the mirror can neither resume copying nor translate offsets; to remove the mirror, run `logctl mirror delete`",
+        "the mirror needs this topic to have exactly one partition, and will fail to start",
     ),
     "tier": ServiceContent(
-        "the list of remote segments",
+        "the metadata of the remote segments of tiered storage",
         "the records of tiered topics that are only in remote storage become unreadable",
-        "brokers look for the segments in other partitions",
+        "brokers will look for the segments' metadata in the wrong partitions",
     ),
 }
 _BY_NAME: Final = {

@@ -60,7 +60,7 @@ class Sizes(NamedTuple):
     cluster_id: str | None
 
 
-_START: Final = "run `logctl node list` to find the missing brokers"
+_START: Final = "run `logctl node list` to find the offline brokers"
 _ASK_FOR_ALL_FROM: Final = 1000
 """So many partitions are asked about by asking about all: the names alone would be a large request."""
 

@@ -76,7 +76,7 @@ def deletion_refusal(cluster: Cluster, deadline: Deadline) -> Declined | None:
         return None
     return Declined(
         f"topic {METADATA_TOPIC} still lists {counted(count, 'remote segment')}; without the topic, brokers could "
-        "neither read nor delete their objects",
+        "neither read nor delete these segments in remote storage",
         "delete the tiered topics or run `logctl tier disable --delete`, and wait until the brokers have deleted the "
-        "objects; `logctl tier status` shows a deletion that fails",
+        "remote segments; `logctl tier status` shows failed deletions",
     )

@@ -222,7 +222,8 @@ def described_tiers(
             failures[f"broker {node}"] = error
     for node, response in gathered.answers.items():
         if response.error_code != errors.NONE:
-            failures[f"broker {node}"] = refusal(f"tiered storage of broker {node}", response.error_code)
+            subject = f"cannot describe the tiered storage of broker {node}"
+            failures[f"broker {node}"] = refusal(subject, response.error_code)
         _name_store_in_hints(response)
     return {node: response for node, response in gathered.answers.items() if response.error_code == errors.NONE}
 
@@ -235,7 +236,7 @@ def _name_store_in_hints(response: Any) -> None:
         return
     if url.names_server:
         command = shell_words.join(["logctl", "tier", "verify", "--tier", url.text])
-        advice = f"`{command}`, if you trust this server with your credentials"
+        advice = f"`{command}`, if you trust the server in that URL with your storage credentials"
         for failure in (one for topic in response.topics for entry in topic.partitions for one in entry.failures):
             failure.hint = failure.hint.replace(VERIFY_COMMAND, advice)
 

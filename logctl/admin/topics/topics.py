@@ -271,7 +271,7 @@ def _with_settings(
     try:
         settings, refused = topic_configs(cluster, names, deadline)
     except (Unreachable, DeadlineExceeded) as silent:
-        failures["settings"] = type(silent)(f"settings of topics: {silent.message}", silent.hint)
+        failures["settings"] = type(silent)(f"cannot read the topics' settings: {silent.message}", silent.hint)
         return topics, {}
     failures.update(refused)
     needed = {name: least for name, configs in settings.items() if (least := _min_isr(configs)) is not None}

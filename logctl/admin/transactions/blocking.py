@@ -44,10 +44,13 @@ class BlockedPartition(NamedTuple):
     @property
     def effect(self) -> str:
         if self.topic == OFFSETS_TOPIC:
-            return f"{self.name}: a group's offsets are pending, and its members wait for them when they start"
+            return (
+                f"{self.name}: a group's offset commit is pending in the open transaction, so starting group members "
+                "wait for their committed offsets"
+            )
         return (
             f"{self.name}: read_committed consumers wait for the transaction that began at offset "
-            f"{self.start_offset:,}, {counted(self.records, 'record')} held back"
+            f"{self.start_offset:,}, and cannot read {counted(self.records, 'record')}"
         )
 
 
@@ -74,26 +77,27 @@ class BlockingTransaction(NamedTuple):
         return f"transaction {self.transactional_id}"
 
     @property
-    def held_back(self) -> str:
-        """'1,200 records held back in orders-0, orders-1'."""
+    def consequence(self) -> str:
+        """'read_committed consumers cannot read 1,200 records in orders-0, orders-1'."""
         read = [partition for partition in self.partitions if partition.records]
         if not read:
-            return "offsets of a consumer group are pending"
+            return "a consumer group's offset commit waits for the transaction to end"
         names = ", ".join(partition.name for partition in read[:_SHOWN])
         more = f" and {len(read) - _SHOWN:,} more" if len(read) > _SHOWN else ""
         records = sum(partition.records for partition in read)
-        return f"{counted(records, 'record')} held back in {names}{more}"
+        return f"read_committed consumers cannot read {counted(records, 'record')} in {names}{more}"
 
     @property
     def sentence(self) -> str:
         age = "an unknown time" if self.age_ms is None else duration_text(self.age_ms)
         if self.state is not None:
-            return f"open for {age} (timeout {duration_text(self.timeout_ms)}), {self.held_back}"
+            return f"open for {age} (timeout {duration_text(self.timeout_ms)}); {self.consequence}"
         named = "" if self.transactional_id is None else f" ({self.transactional_id})"
         state = "hangs" if self.is_hanging else "is open"
+        last_write = f"at {age}" if self.age_ms is None else f"{age} ago"
         return (
-            f"the transaction of producer {self.producer_id}{named} at offset {self.partitions[0].start_offset} "
-            f"{state}, without a write for {age}; {self.held_back}"
+            f"the transaction that producer {self.producer_id}{named} began at offset "
+            f"{self.partitions[0].start_offset} {state} (last write {last_write}); {self.consequence}"
         )
 
     @property
@@ -108,9 +112,12 @@ class BlockingTransaction(NamedTuple):
                 "transactional ids"
             )
         if self.state != "Ongoing":
-            return f"the transaction is in {self.state}, and its markers wait for the partitions' leaders and replicas"
+            return (
+                f"the transaction is in state {self.state}, and ends when the leaders and in-sync replicas of its "
+                "partitions have written the transaction markers"
+            )
         command = f"logctl txn terminate {shlex.quote(f'--transactional-id={self.transactional_id}')}"
-        return f"check the producer; if it is gone, `{command}` aborts the transaction before its timeout"
+        return f"if the producer has stopped, run `{command}` to abort the transaction before its timeout"
 
 
 def blocking_transactions(

@@ -26,7 +26,7 @@ class DescribedTransaction(TypedDict):
     producer_epoch: Annotated[int, "the current producer epoch; producers with an older epoch are fenced"]
     state: Annotated[str, "the transaction's state: Ongoing, CompleteCommit, ..."]
     timeout_ms: Annotated[int, "time after which the coordinator aborts an open transaction"]
-    start_ms: Annotated[int | None, "when the open transaction began; null when none is open"]
+    start_ms: Annotated[int | None, "when the open transaction began, in ms since 1970; null when none is open"]
     open_ms: Annotated[int | None, "how long the transaction has been open; null: no open transaction"]
     partitions: Annotated[list[str], "the transaction's partitions that have no commit or abort marker yet"]
 
@@ -39,7 +39,7 @@ class ActiveProducer(TypedDict):
     producer_epoch: int
     last_sequence: Annotated[int | None, "sequence number of the producer's last record; null when unknown"]
     last_timestamp_ms: Annotated[int | None, "timestamp of the producer's last batch; null when unknown"]
-    coordinator_epoch: Annotated[int | None, "coordinator epoch of the producer's last transaction marker, or null"]
+    coordinator_epoch: Annotated[int | None, "coordinator epoch of the producer's last transaction marker; null: none"]
     start_offset: Annotated[int | None, "first offset of the producer's open transaction; null when none is open"]
 
 

@@ -146,8 +146,9 @@ def find_hanging(
     if any(state.producer_id not in known for state in old) and ids_may_be_hidden(cluster, deadline):
         old = [state for state in old if state.producer_id in known]
         failures["transactional ids"] = AccessDenied(
-            "cannot tell whether some open transactions are hanging: describing all transactional ids is not permitted",
-            "ask for the permission Describe on the transactional id *",
+            "cannot determine whether some open transactions are hanging: "
+            "the current user is not authorized to describe all transactional ids",
+            "ask an administrator for the Describe permission on all transactional ids (*)",
         )
     return FoundHanging(_still_open(cluster, hanging_among(old, known), deadline, broker), failures)
 

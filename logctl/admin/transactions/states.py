@@ -146,7 +146,7 @@ def _take_list(node: int, answer: Any, found: FoundTransactions) -> None:
     if answer.error_code == errors.INVALID_REGULAR_EXPRESSION:
         raise UsageError("--pattern is not a valid regular expression", "for example: --pattern 'payments-.*'")
     if answer.error_code:
-        found.failures[f"broker {node}"] = refusal(f"broker {node}", answer.error_code)
+        found.failures[f"broker {node}"] = refusal(f"cannot list the transactions of broker {node}", answer.error_code)
         return
     for state in answer.transaction_states:
         found.transactions.append(
@@ -198,7 +198,7 @@ def _find_coordinators(
     where = {}
     for key, one in located.items():
         if one.error_code:
-            error = refusal(f"coordinator of transactional id {key}", one.error_code, one.error_message)
+            error = refusal(f"cannot find the coordinator of transactional id {key}", one.error_code, one.error_message)
             (trouble if one.error_code in _COME_AGAIN else failures)[key] = error
         else:
             where[key] = ClusterBroker(one.node_id, Address(one.host, one.port), None)

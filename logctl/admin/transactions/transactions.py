@@ -88,13 +88,16 @@ class AbortHanging(NamedTuple):
     def _judge(self, before: Mapping[str, Any]) -> tuple[str, ...]:
         """What to warn of. Raises OperationFailed for a transaction that does not hang."""
         if before.get("may_be_hidden"):
-            doubt = "the transaction's producer may be running: describing all transactional ids is not permitted"
+            doubt = (
+                "the transaction's producer may be running; logctl cannot check, because the current user is not "
+                "authorized to describe all transactional ids"
+            )
             if not self.forced:
-                raise AccessDenied(doubt, "ask for the permission Describe on the transactional id *, or add --force")
+                raise AccessDenied(doubt, "get the Describe permission on all transactional ids (*), or add --force")
             return (f"{doubt}; if the transaction commits after this abort, its records in this partition are lost",)
         if before["held_by"] is None:
             return ()
-        known = f"the coordinator reports that transactional id {before['held_by']} is {before['held_state']}"
+        known = f"the coordinator reports that transactional id {before['held_by']} is in state {before['held_state']}"
         if not self.forced:
             raise OperationFailed(
                 f"the transaction is not hanging: {known}, and will end the transaction at its timeout",
@@ -218,7 +221,7 @@ class Terminate(NamedTuple):
         before = snapshot.states.get(self.resource)
         if before is None:
             raise OperationFailed(
-                f"no coordinator knows the transactional id {self.transactional_id}",
+                f"the transactional id {self.transactional_id} was not found on any coordinator",
                 "run `logctl txn list` to list the transactional ids",
             )
         if not before["open"]:
@@ -227,12 +230,12 @@ class Terminate(NamedTuple):
         if before["state"] == "PrepareCommit":
             raise OperationFailed(
                 f"the transaction of {self.transactional_id} is committed, and cannot be aborted",
-                f"its commit markers wait for {', '.join(before['partitions']) or 'the coordinator'}; run `logctl "
-                "health` to find the partitions without a leader or with too few in-sync replicas",
+                f"the commit is not complete yet on {', '.join(before['partitions']) or 'the coordinator'}; run "
+                "`logctl cluster health` to find the partitions without a leader or with too few in-sync replicas",
             )
         count = len(before["partitions"])
         sentence = (
-            f"{title}: fence its producer ({before['producer_id']}, epoch {before['producer_epoch']}) and abort its "
+            f"{title}: fence producer {before['producer_id']} (epoch {before['producer_epoch']}) and abort its "
             f"writes to {count} {'partition' if count == 1 else 'partitions'}"
         )
         step = Step(

@@ -49,7 +49,8 @@ def init_command(
     replace: Annotated[
         bool,
         typer.Option(
-            "--replace", help="Renew existing certificates, keeping their host names. Nodes reload the files."
+            "--replace",
+            help="Renew existing certificates, keeping their host names. Nodes reload the renewed certificates.",
         ),
     ] = False,
     folder: Folder = None,
@@ -91,7 +92,8 @@ def list_command(
     paths: Annotated[
         list[Path] | None,
         typer.Argument(
-            metavar="[FILE|DIR]...", help="PEM files or folders. Default: the default folder of `logctl tls init`."
+            metavar="[FILE|DIR]...",
+            help="PEM files, or folders of PEM files. Default: tls/ in $LOGCTL_DATA, usually ~/.local/share/logctl.",
         ),
     ] = None,
 ) -> View:

@@ -27,29 +27,29 @@ if TYPE_CHECKING:
 PURPOSE = "This tool helps to manage acls on kafka."
 OPTIONS = """
 --add                             Add ACLs.
---allow-host <String>             Allow from this address or range; anywhere by default. May be repeated.
---allow-principal <String>        Principal that is allowed: User:alice.
+--allow-host <String>             Client address or range to allow; any host by default. May be repeated.
+--allow-principal <String>        Principal to allow, such as User:alice.
 --bootstrap-controller <String>   Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>       A broker, as HOST:PORT. Required.
---cluster                         Select the cluster resource.
+--cluster                         Select the ACLs of the cluster resource.
 --command-config <String>         File of client properties.
 --consumer                        Select the ACLs that a consumer needs on --topic and --group.
---delegation-token <String>       Select this delegation token.
---deny-host <String>              Deny from this address or range; anywhere by default.
---deny-principal <String>         Principal that is denied.
+--delegation-token <String>       Select the ACLs of this delegation token.
+--deny-host <String>              Client address or range to deny; any host by default.
+--deny-principal <String>         Principal to deny, such as User:bob.
 --force                           With --remove: do not ask for confirmation.
---group <String>                  Select this group; * for all groups.
+--group <String>                  Select the ACLs of this group; * for all groups.
 --help                            Show this help.
---idempotent                      With --producer: idempotent writing too, which brokers before 3.0 ask for.
---list                            List the ACLs, of a resource if one is named.
+--idempotent                      With --producer: also select IdempotentWrite, which brokers before 3.0 require.
+--list                            List all ACLs, or the ACLs of the named resource.
 --operation <String>              Operation to allow or deny: Read, Write, Describe, ...; All by default.
---principal <String>              With --list: only the ACLs of this principal.
+--principal <String>              With --list: show only the ACLs of this principal.
 --producer                        Select the ACLs that a producer needs on --topic and --transactional-id.
 --remove                          Remove ACLs.
 --resource-pattern-type <String>  Pattern type: literal (default), prefixed; for --list and --remove also any, match.
---topic <String>                  Select this topic; * for all topics.
---transactional-id <String>       Select this transactional id.
---user-principal <String>         Select the delegation tokens of this user.
+--topic <String>                  Select the ACLs of this topic; * for all topics.
+--transactional-id <String>       Select the ACLs of this transactional id.
+--user-principal <String>         Select the ACLs for creating and describing this user's delegation tokens.
 --version                         Show the version.
 """
 _ACTIONS: Final = ("list", "add", "remove")
@@ -238,7 +238,7 @@ def _confirmed(rules: Sequence[Rule]) -> bool:
         entries = "\n\t".join(map(_entry, group))
         print(f"Are you sure you want to remove ACLs: \n \t{entries} \n from resource filter `{resource}`? (y/n)")
     if not sys.stdin.isatty():
-        raise ScriptFailure("--remove asks before it removes ACLs, and there is no terminal: add --force")
+        raise ScriptFailure("--remove needs confirmation, and there is no terminal: add --force")
     return sys.stdin.readline().strip().lower() in ("y", "yes")
 
 

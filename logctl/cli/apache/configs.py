@@ -22,31 +22,31 @@ PURPOSE = (
     "group"
 )
 OPTIONS = """
---add-config <String>            Settings: a=1,b=[x,y]. SCRAM-SHA-512=[iterations=8192,password=...] for users.
---add-config-file <String>       File with settings, as name=value.
+--add-config <String>            Settings to add, such as a=1,b=[x,y] or, for a user, SCRAM-SHA-512=[password=...].
+--add-config-file <String>       File with the settings to add, as name=value.
 --all                            With --describe: also show default values.
 --alter                          Change settings.
 --bootstrap-controller <String>  Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
---broker <String>                The broker with this id.
---broker-defaults                The cluster-wide broker defaults.
---broker-logger <String>         The levels of this broker's loggers.
---client <String>                The client id.
---client-defaults                The default quotas of client ids.
---client-metrics <String>        A subscription to client metrics.
+--broker <String>                Id of the broker to describe or alter.
+--broker-defaults                Describe or alter the cluster-wide broker defaults.
+--broker-logger <String>         Id of the broker whose log levels to describe or alter.
+--client <String>                The client id to describe or alter.
+--client-defaults                Describe or alter the default quotas of client ids.
+--client-metrics <String>        The client metrics subscription to describe or alter.
 --command-config <String>        File of client properties.
 --delete-config <String>         Names of settings to remove, separated by commas.
 --describe                       Show settings.
---entity-default                 The default entity of the preceding --entity-type.
+--entity-default                 Select the default entity of the preceding --entity-type.
 --entity-name <String>           The entity name for the preceding --entity-type.
---entity-type <String>           topics, clients, users, brokers, broker-loggers, ips, client-metrics or groups.
+--entity-type <String>           One of topics, clients, users, brokers, broker-loggers, ips, client-metrics, groups.
 --group <String>                 The group to describe or alter.
 --help                           Show this help.
 --ip <String>                    The IP address to describe or alter.
---ip-defaults                    The default quotas of IP addresses.
+--ip-defaults                    Describe or alter the default quotas of IP addresses.
 --topic <String>                 The topic to describe or alter.
 --user <String>                  The user to describe or alter.
---user-defaults                  The default quotas of users.
+--user-defaults                  Describe or alter the default quotas of users.
 --version                        Show the version.
 """
 _FLAGS: Final = {
@@ -143,7 +143,7 @@ def entities_of(given: GivenOptions) -> list[ConfiguredEntity]:
     names: list[str] = []
     for option, value in given.pairs:
         if value == "" and (option == "entity-name" or option in _FLAGS):
-            raise ScriptFailure(f"--{option} is empty; the default of all entities is named with --entity-default")
+            raise ScriptFailure(f"--{option} is empty; to select the default entity, use --entity-default")
         if option == "entity-type":
             found.append(ConfiguredEntity(value or ""))
         elif option in ("entity-name", "entity-default"):
@@ -200,7 +200,7 @@ def _alter(session: Session, given: GivenOptions, entities: Sequence[ConfiguredE
     added = _added(given)
     deleted = [name.strip() for text in given.texts("delete-config") for name in text.split(",") if name.strip()]
     if both := [name for name in deleted if name in added]:
-        raise ScriptFailure(f"{both[0]} cannot be both added and deleted")
+        raise ScriptFailure(f"{both[0]} cannot be in both the added and the deleted settings")
     if entities[0].type in QUOTA_KINDS:
         _alter_limits(session, entities, added, deleted)
     else:
@@ -254,7 +254,7 @@ def _alter_settings(
 
 
 def _warn_of_secret(name: str) -> None:
-    warn(f"{name} is on the command line, where others can read it; logctl keeps it out of its journal")
+    warn(f"the value of {name} is on the command line, where other users can read it; the audit journal omits it")
 
 
 def _alter_limits(
@@ -327,7 +327,7 @@ def _credential(mechanism: str, text: str) -> Credential:
     if found is None:
         raise ScriptFailure(f"Invalid credential property {mechanism}: write [iterations=N,password=PASSWORD]")
     if ",iterations=" in found["password"]:
-        warn("iterations= after password= is part of the password, as for Apache's script; put iterations= first")
+        warn("iterations= after password= is read as part of the password, as in Apache Kafka; put iterations= first")
     iterations = LEAST_ITERATIONS if found["iterations"] in (None, "-1") else int(found["iterations"])
     credential = Credential(Secret(found["password"]), mechanism, iterations)
     credential.check()

@@ -26,19 +26,19 @@ OPTIONS = """
 --bootstrap-server <String>    A broker, as HOST:PORT. Required.
 --command-config <String>      File of client properties.
 --command-property <String>    A property of the client, as name=value. May be repeated.
---enable-systest-events        Not supported: it is for Apache's own tests.
---formatter <String>           DefaultMessageFormatter or NoOpMessageFormatter.
+--enable-systest-events        Not supported: the option serves only Apache Kafka's system tests.
+--formatter <String>           Record formatter: DefaultMessageFormatter or NoOpMessageFormatter.
 --formatter-config <String>    File with properties of the formatter.
---formatter-property <String>  print.key=true, print.offset=true, key.separator=:, ... May be repeated.
---from-beginning               Begin with the first record, where the group has no offset.
---group <String>               Read as a member of this group, and commit.
+--formatter-property <String>  A formatter property, such as print.key=true or key.separator=:. May be repeated.
+--from-beginning               Start at the first record of partitions without a committed offset.
+--group <String>               Read as a member of this consumer group, and commit offsets.
 --help                         Show this help.
---include <String>             A regular expression: all topics with matching names.
---isolation-level <String>     read_committed or read_uncommitted, which is the default.
---key-deserializer <String>    StringDeserializer, LongDeserializer, IntegerDeserializer, ...
+--include <String>             Read all topics whose names match this regular expression.
+--isolation-level <String>     Isolation level: read_committed or read_uncommitted (the default).
+--key-deserializer <String>    Key deserializer: StringDeserializer, LongDeserializer, IntegerDeserializer, ...
 --max-messages <Integer>       Exit after this number of records.
 --offset <String>              With --partition: the start offset, as earliest, latest or a number.
---partition <Integer>          Only this partition.
+--partition <Integer>          Read only this partition.
 --property <String>            The older name of --formatter-property.
 --skip-message-on-error        Skip a record that a deserializer cannot read.
 --timeout-ms <Long>            Exit when no record arrives for this many milliseconds.
@@ -109,7 +109,7 @@ def _check(given: GivenOptions) -> None:
         )
     reset = client_properties(given).get("auto.offset.reset", "earliest")
     if reset not in ("earliest", "latest"):
-        raise Misused(f"auto.offset.reset={reset}: logctl supports earliest and latest", with_options=False)
+        raise Misused(f"auto.offset.reset={reset}: logctl supports only earliest and latest", with_options=False)
     if reset != "earliest" and "from-beginning" in given:
         raise Misused(f"Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}'")
     if _group(given) is not None and "partition" in given:
@@ -250,7 +250,8 @@ def _writer(given: GivenOptions) -> Writer:
     if name.endswith("NoOpMessageFormatter"):
         return lambda topic, partition, record: b""
     if not name.endswith("DefaultMessageFormatter"):
-        raise ScriptFailure(f"{name}: logctl cannot load Java classes", "java.lang.ClassNotFoundException")
+        message = f"{name}: logctl cannot load Java classes; use DefaultMessageFormatter or NoOpMessageFormatter"
+        raise ScriptFailure(message, "java.lang.ClassNotFoundException")
     properties = given.texts("property") + given.texts("formatter-property")
     path = given.text("formatter-config")
     if path is not None:
@@ -285,7 +286,8 @@ def _decoder(name: str) -> Callable[[bytes | None], bytes | None] | None:
     if kind in ("String", "ByteArray", "Bytes", "ByteBuffer"):
         return None
     if kind not in _NUMBERS:
-        raise ScriptFailure(f"{name}: logctl cannot load Java classes", "java.lang.ClassNotFoundException")
+        message = f"{name}: logctl cannot load Java classes; use one of Kafka's string, byte or number deserializers"
+        raise ScriptFailure(message, "java.lang.ClassNotFoundException")
     form = struct.Struct(_NUMBERS[kind])
 
     def decode(data: bytes | None) -> bytes | None:

@@ -18,27 +18,27 @@ if TYPE_CHECKING:
 
 PURPOSE = "This tool helps to read data from standard input and publish it to Kafka."
 OPTIONS = """
---batch-size <Integer>                  No effect: batches fill as input comes.
+--batch-size <Integer>                  No effect: batches are filled as input arrives.
 --bootstrap-server <String>             A broker, as HOST:PORT. Required.
 --command-config <String>               File of client properties.
 --command-property <String>             A property of the client, as name=value. May be repeated.
---compression-codec [String]            none, gzip, snappy, lz4 or zstd; gzip without a value.
+--compression-codec [String]            Codec: none, gzip, snappy, lz4 or zstd; gzip if no value is given.
 --help                                  Show this help.
 --line-reader <String>                  Only LineMessageReader (the default) is supported.
---max-block-ms <Long>                   No effect.
---max-memory-bytes <Long>               No effect.
---max-partition-memory-bytes <Integer>  No effect.
---message-send-max-retries <Integer>    No effect.
---metadata-expiry-ms <Long>             No effect.
+--max-block-ms <Long>                   No effect: the option is accepted only for compatibility.
+--max-memory-bytes <Long>               No effect: the option is accepted only for compatibility.
+--max-partition-memory-bytes <Integer>  No effect: the option is accepted only for compatibility.
+--message-send-max-retries <Integer>    No effect: the option is accepted only for compatibility.
+--metadata-expiry-ms <Long>             No effect: the option is accepted only for compatibility.
 --property <String>                     The older name of --reader-property.
---reader-config <String>                File with properties for reading lines.
---reader-property <String>              parse.key=true, key.separator=:, parse.headers=true, null.marker=..., ...
---request-required-acks <String>        Replicas that must acknowledge a record: 0, 1 or all, which is the default.
---request-timeout-ms <Integer>          No effect.
---retry-backoff-ms <Long>               No effect.
---socket-buffer-size <Integer>          No effect.
+--reader-config <String>                File with properties for parsing input lines.
+--reader-property <String>              A property for parsing input lines, such as parse.key=true or key.separator=:.
+--request-required-acks <String>        The producer's acks setting: 0, 1 or all (the default).
+--request-timeout-ms <Integer>          No effect: the option is accepted only for compatibility.
+--retry-backoff-ms <Long>               No effect: the option is accepted only for compatibility.
+--socket-buffer-size <Integer>          No effect: the option is accepted only for compatibility.
 --sync                                  Wait for each record's acknowledgement, and fail at the first error.
---timeout <Long>                        No effect.
+--timeout <Long>                        No effect: the option is accepted only for compatibility.
 --topic <String>                        Topic to write to. Required.
 --version                               Show the version.
 """
@@ -60,7 +60,7 @@ def run(given: GivenOptions) -> int:
     reader, options = _reader(given), produce_options(given)
     if "transactional.id" in client_properties(given):
         raise ScriptFailure(
-            "transactional.id: the console producer begins no transaction; use `logctl record produce "
+            "transactional.id: the console producer does not support transactions; use `logctl record produce "
             "--transactional-id`",
             "java.lang.IllegalStateException",
         )
@@ -80,7 +80,7 @@ def _reader(given: GivenOptions) -> ConsoleReader:
 
     name = given.text("line-reader")
     if name is not None and not name.endswith("LineMessageReader"):
-        message = f"{name}: logctl reads lines, and cannot load Java classes"
+        message = f"{name}: logctl cannot load Java classes; only LineMessageReader is supported"
         raise ScriptFailure(message, "java.lang.ClassNotFoundException")
     properties = given.texts("property") + given.texts("reader-property")
     path = given.text("reader-config")

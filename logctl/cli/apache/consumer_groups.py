@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 PURPOSE = "This tool helps to list, describe, delete and manage the offsets of consumer groups."
 OPTIONS = """
---all-groups                 Every consumer group.
---all-topics                 Every topic that the group has offsets in.
+--all-groups                 Apply the action to every consumer group.
+--all-topics                 With --reset-offsets: reset every topic in which the group has offsets.
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
---by-duration <String>       Reset offsets to this duration before now: PT1H.
+--by-duration <String>       Reset offsets to this long before now, as an ISO 8601 duration such as PT1H.
 --command-config <String>    File of client properties.
 --delete                     Delete groups.
 --delete-offsets             Delete the offsets of a group in some topics.
@@ -35,21 +35,21 @@ OPTIONS = """
 --group <String>             The group's name. May be repeated.
 --help                       Show this help.
 --list                       List the groups.
---members                    With --describe: the members.
---offsets                    With --describe: offsets and lag, which is the default.
+--members                    With --describe: show the group's members.
+--offsets                    With --describe: show offsets and lag (the default).
 --reset-offsets              Set the offsets of groups without members.
 --shift-by <Long>            Shift offsets by this number; a negative number shifts back.
 --state [String]             With --describe or --list: show group states; a value filters --list by state.
---timeout <Long>             Time limit in milliseconds; 60000 by default.
+--timeout <Long>             Milliseconds to wait for the cluster; 60000 by default.
 --to-current                 Reset to the current committed offsets.
---to-datetime <String>       Reset to a time: 2026-01-31T12:00:00.000.
+--to-datetime <String>       Reset offsets to this time, such as 2026-01-31T12:00:00.000.
 --to-earliest                Reset to the earliest offsets.
 --to-latest                  Reset to the latest offsets.
 --to-offset <Long>           Reset to this offset.
---topic <String>             A topic, or some of its partitions: orders:0,1. May be repeated.
+--topic <String>             A topic, or some of its partitions, such as orders:0,1. May be repeated.
 --type [String]              With --list: show group types; a value filters by type.
---validate-regex <String>    Check a regular expression.
---verbose                    With --describe: more columns.
+--validate-regex <String>    Check whether this regular expression is valid.
+--verbose                    With --describe: show more columns.
 --version                    Show the version.
 """
 ACTIONS: Final = ("list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex")

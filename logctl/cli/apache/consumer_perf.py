@@ -17,18 +17,18 @@ OPTIONS = """
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
 --command-config <String>        File of client properties.
 --command-property <String>      A property of the client, as name=value. May be repeated.
---date-format <String>           Not supported.
---fetch-size <Integer>           No effect.
+--date-format <String>           Not supported: the date format is fixed.
+--fetch-size <Integer>           No effect: the option is accepted only for compatibility.
 --from-latest                    Not supported: partitions are read from their beginning.
---group <String>                 No effect: no group is joined.
+--group <String>                 No effect: the test joins no consumer group.
 --help                           Show this help.
 --hide-header                    Do not print column headers.
---include <String>               Not supported.
+--include <String>               Not supported: name one topic with --topic.
 --num-records <Long>             Number of records to read. Required.
---print-metrics                  Not supported.
---reporting-interval <Long>      No effect.
---show-detailed-stats            Not supported.
---socket-buffer-size <Integer>   No effect.
+--print-metrics                  Not supported: logctl has no Java client metrics.
+--reporting-interval <Long>      No effect: the option is accepted only for compatibility.
+--show-detailed-stats            Not supported: only the totals of the test are printed.
+--socket-buffer-size <Integer>   No effect: the option is accepted only for compatibility.
 --timeout <Long>                 Milliseconds to wait for a record; 10000 by default.
 --topic <String>                 Topic to read. Required.
 --version                        Show the version.

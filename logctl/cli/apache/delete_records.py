@@ -15,7 +15,7 @@ OPTIONS = """
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
 --command-config <String>    File of client properties.
 --help                       Show this help.
---offset-json-file <String>  File with the first offsets to keep. Required.
+--offset-json-file <String>  JSON file with the first offset to keep in each partition. Required.
 --version                    Show the version.
 """
 _BEYOND = "The requested offset is not within the range of offsets maintained by the server."

@@ -52,7 +52,7 @@ def run(given: GivenOptions) -> int:
     given.need("files")
     for option in _DECODER_CLASSES:
         if not (given.text(option) or "StringDecoder").endswith("StringDecoder"):
-            raise Misused(f"--{option} {given.text(option)}: Java classes cannot be loaded here", with_options=False)
+            raise Misused(f"--{option} {given.text(option)}: logctl cannot load Java classes", with_options=False)
     found = dumped_indexes.Mismatches()
     gaps: dict[Path, dict[int, int]] = {}
     for name in (given.text("files") or "").split(","):

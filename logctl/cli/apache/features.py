@@ -20,11 +20,11 @@ OPTIONS = """
 --bootstrap-server <String>      A broker, as HOST:PORT. Required.
 --command-config <String>        File of client properties.
 --dry-run                        Validate the feature change without applying it.
---feature <String>               A feature with its level: group.version=1. May be repeated.
+--feature <String>               A feature and its level, such as group.version=1. May be repeated.
 --help, -h                       Show this help.
---metadata <String>              The older way to name a level of metadata.version.
---node-id <Integer>              Not supported: `logctl node describe` shows the levels that a node supports.
---release-version <String>       Use the feature levels of this release: 4.3.
+--metadata <String>              Level of metadata.version to set (deprecated).
+--node-id <Integer>              Not supported: `logctl node describe` shows a node's supported feature levels.
+--release-version <String>       Use the feature levels of this Apache Kafka release, such as 4.3.
 --unsafe                         With downgrade and disable: proceed even if metadata is lost.
 --version                        Show the version.
 """

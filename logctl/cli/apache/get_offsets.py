@@ -19,10 +19,10 @@ OPTIONS = """
 --command-config <String>    File of client properties.
 --exclude-internal-topics    Leave out internal topics.
 --help                       Show this help.
---partitions <String>        Partition numbers: 0,1. All by default.
---time <String>              A time in milliseconds since 1970, latest, earliest, max-timestamp, earliest-local, ...
+--partitions <String>        Partition numbers to get offsets for, such as 0,1. All by default.
+--time <String>              Offset to get: a time in ms since 1970, latest, earliest, max-timestamp, ...
 --topic <String>             Topic names or regular expressions, joined by commas. All topics by default.
---topic-partitions <String>  Topics with partitions: orders:0,payments:1-3,events:5-.
+--topic-partitions <String>  Topics and partitions to get offsets for, such as orders:0,payments:1-3,events:5-.
 --version                    Show the version.
 """
 _TIMES: Final = {

@@ -14,13 +14,13 @@ PURPOSE = "This tool helps to list groups of all types."
 OPTIONS = """
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
 --command-config <String>    File of client properties.
---consumer                   Only groups of consumers, of both protocols.
---group-type <String>        Only groups of this type: classic, consumer, share or streams.
+--consumer                   List only consumer groups, of the classic and the consumer protocol.
+--group-type <String>        List only groups of this type: classic, consumer, share or streams.
 --help                       Show this help.
 --list                       List the groups. Required.
---protocol <String>          Only groups of this protocol type: consumer, connect, ...
---share                      Only share groups.
---streams                    Only streams groups.
+--protocol <String>          List only groups of this protocol type: consumer, connect, ...
+--share                      List only share groups.
+--streams                    List only streams groups.
 --version                    Show the version.
 """
 _TYPES: Final = ("classic", "consumer", "share", "streams")

@@ -19,12 +19,12 @@ PURPOSE = (
     "preferred replicas and unclean replicas."
 )
 OPTIONS = """
---all-topic-partitions        Every partition of the cluster.
+--all-topic-partitions        Elect leaders for every partition of the cluster.
 --bootstrap-server <String>   A broker, as HOST:PORT. Required.
 --command-config <String>     File of client properties.
---election-type <String>      preferred, or unclean, which loses records. Required.
+--election-type <String>      Type of election: preferred, or unclean, which can lose records. Required.
 --help                        Show this help.
---partition <Integer>         With --topic: the partition.
+--partition <Integer>         With --topic: the partition to elect a leader for.
 --path-to-json-file <String>  JSON file of the partitions to elect leaders for.
 --topic <String>              The topic to elect a leader in.
 --version                     Show the version.

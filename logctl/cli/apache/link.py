@@ -16,7 +16,7 @@ from logctl.cli.shell import output
 from logctl.errors import Declined, UsageError
 
 _MARK: Final = "# Written by `logctl apache link`."
-_HELP = """Run Apache's scripts without a JVM: the same options, the same text, the same exit codes.
+_HELP = """Run Apache Kafka's kafka-*.sh scripts without a JVM, with the same options, output and exit codes.
 
 The name of a script comes first, with or without .sh, and then the script's arguments.
 
@@ -49,7 +49,7 @@ def link_command(
         Path, typer.Argument(metavar="DIR", help="Directory for the executables; created if missing.")
     ],
 ) -> None:
-    """Write an executable for each of Apache's scripts, with and without .sh, which runs logctl instead.
+    """Write executables that run logctl under the names of Apache Kafka's scripts, with and without .sh.
 
     Put the directory first in the PATH. Only files that this command has written are replaced.
 
@@ -73,7 +73,7 @@ def link_command(
 def _refuse_others(path: Path) -> None:
     """Raises Declined for a file that this command has not written."""
     if path.is_symlink() or (path.exists() and not _is_marked(path)):
-        raise Declined(f"{path} exists already, and logctl has not written it", "name another directory")
+        raise Declined(f"{path} exists already, and was not written by `logctl apache link`", "name another directory")
 
 
 def _write(path: Path) -> None:

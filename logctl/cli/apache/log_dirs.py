@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 PURPOSE = "This tool helps to query log directory usage on the specified brokers."
 OPTIONS = """
 --bootstrap-server <String>  A broker, as HOST:PORT. Required.
---broker-list <String>       Only these brokers: 1,2.
+--broker-list <String>       Show only the log directories of these broker ids, such as 1,2.
 --command-config <String>    File of client properties.
---describe                   Show the directories as JSON. Required.
+--describe                   Show the log directories as JSON. Required.
 --help                       Show this help.
---topic-list <String>        Only these topics: orders,payments.
+--topic-list <String>        Show only the replicas of these topics, such as orders,payments.
 --version                    Show the version.
 """
 

@@ -23,14 +23,14 @@ usage: kafka-metadata-quorum --bootstrap-server HOST:PORT {describe,add-controll
 OPTIONS = """
 --bootstrap-controller <String>         Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>             A broker, as HOST:PORT. Required.
---command-config <String>               The client's properties; with add-controller the new controller's.
+--command-config <String>               File of client properties; with add-controller, the new controller's settings.
 --controller-directory-id, -d <String>  With remove-controller: the id of the controller's log directory.
---controller-id, -i <Integer>           With remove-controller: the id of the node.
---dry-run                               With add-controller and remove-controller: change nothing.
+--controller-id, -i <Integer>           With remove-controller: the node id of the controller to remove.
+--dry-run                               With add-controller and remove-controller: only check the change.
 --help, -h                              Show this help.
 --human-readable                        With --replication: show ages instead of timestamps.
 --replication                           With describe: show each node's metadata offset and lag.
---status                                With describe: leader, voters and observers.
+--status                                With describe: show the quorum's leader, voters and observers.
 --unregister                            Not supported: `logctl node decommission` unregisters a node.
 --version                               Show the version.
 """

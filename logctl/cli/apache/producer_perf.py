@@ -21,24 +21,24 @@ if TYPE_CHECKING:
 
 PURPOSE = "This tool is used to verify the producer performance."
 OPTIONS = """
---bootstrap-server <String>       A broker, as HOST:PORT; or bootstrap.servers among the properties.
+--bootstrap-server <String>       A broker, as HOST:PORT. Required unless the property bootstrap.servers is given.
 --command-config <String>         File of client properties.
---command-property <String>       Properties: acks=1 compression.type=lz4 batch.size=32768. Several may follow.
+--command-property <String>       One or more producer properties, such as acks=1 compression.type=lz4.
 --help, -h                        Show this help.
 --num-records <Long>              Number of records to write. Required.
 --payload-delimiter <String>      No effect: --payload-file is not supported.
---payload-file <String>           Not supported.
---payload-monotonic               Not supported.
---print-metrics                   Not supported.
+--payload-file <String>           Not supported: logctl generates the records; set their size with --record-size.
+--payload-monotonic               Not supported: logctl generates the records; set their size with --record-size.
+--print-metrics                   Not supported: logctl has no Java client metrics.
 --producer-props <String>         The older name of --command-property.
---record-size <Integer>           Bytes of each record. Required.
+--record-size <Integer>           Size of each record in bytes. Required.
 --reporting-interval <Long>       Milliseconds between two lines of progress; 5000 by default.
---throughput <String>             Records per second; -1 for no limit. Required.
+--throughput <String>             Maximum records per second to write; -1 for no limit. Required.
 --topic <String>                  Topic to write to. Required.
 --transaction-duration-ms <Long>  Write in transactions, and commit after this many milliseconds; 3000 by default.
 --transactional-id <String>       Write in transactions with this id; by default a random id.
 --version                         Show the version.
---warmup-records <Long>           Not supported.
+--warmup-records <Long>           Not supported: the test has no warm-up phase.
 """
 COMMANDS: Final[Commands] = {}
 TAKES_WORDS: Final = True

@@ -20,15 +20,15 @@ if TYPE_CHECKING:
 
 PURPOSE = "This tool helps to move topic partitions between replicas."
 OPTIONS = """
---additional                               With --execute: also while other partitions are moving.
+--additional                               With --execute: start even while other partitions are moving.
 --bootstrap-controller <String>            Not supported: name a broker with --bootstrap-server.
 --bootstrap-server <String>                A broker, as HOST:PORT. Required.
---broker-list <String>                     With --generate: the brokers to use: 1,2,3.
---cancel                                   Cancel the reassignments of a file.
+--broker-list <String>                     With --generate: ids of the brokers for the replicas, such as 1,2,3.
+--cancel                                   Cancel the reassignments listed in --reassignment-json-file.
 --command-config <String>                  File of client properties.
 --disable-rack-aware                       With --generate: ignore racks.
 --disallow-replication-factor-change       With --execute: refuse to change the replication factor.
---execute                                  Begin the reassignments of a file.
+--execute                                  Start the reassignments listed in --reassignment-json-file.
 --generate                                 Propose a reassignment of topics.
 --help                                     Show this help.
 --list                                     List the partitions that are moving.
@@ -36,7 +36,7 @@ OPTIONS = """
 --reassignment-json-file <String>          JSON file of partitions and their target replicas.
 --replica-alter-log-dirs-throttle <Long>   With --execute: limit for moves between log directories, in bytes/s.
 --throttle <Long>                          With --execute: replication limit of each broker, in bytes/s.
---timeout <Long>                           Milliseconds for moves between directories to begin; 10000 by default.
+--timeout <Long>                           Milliseconds to wait for log directory moves to start; 10000 by default.
 --topics-to-move-json-file <String>        With --generate: JSON file of the topics to move.
 --verify                                   Show the status of a file's reassignments; remove throttles when done.
 --version                                  Show the version.
@@ -145,7 +145,8 @@ def _racks(session: Session, given: GivenOptions) -> dict[int, str | None]:
     named, running = parse_brokers((given.text("broker-list") or "").rstrip(",")), session.cluster.brokers
     if len(set(named)) < len(named):
         raise ScriptFailure("Broker list contains duplicate entries", _REFUSED)
-    given.warnings += [f"broker {broker} is not running, and is left out" for broker in named if broker not in running]
+    stopped = [broker for broker in named if broker not in running]
+    given.warnings += [f"broker {broker} is not running, and is left out of the reassignment" for broker in stopped]
     racks = {broker: running[broker].rack for broker in named if broker in running}
     if "disable-rack-aware" in given:
         return dict.fromkeys(racks)
@@ -251,7 +252,7 @@ def _rate(given: GivenOptions, name: str) -> int | None:
     """A negative rate means no throttle. Raises ScriptFailure for 0."""
     rate = given.number(name)
     if rate == 0:
-        raise ScriptFailure(f"With --{name} 0 no replica could be copied; -1 means no throttle", _REFUSED)
+        raise ScriptFailure(f"--{name} 0 would stop all copying of replicas; use -1 for no throttle", _REFUSED)
     return None if rate is None or rate < 0 else rate
 
 

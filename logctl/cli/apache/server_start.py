@@ -10,9 +10,9 @@ from logctl.errors import LogctlError
 
 PURPOSE = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]*"
 OPTIONS = """
---daemon               Not supported: use a service manager.
+--daemon               Not supported: use a service manager, such as systemd.
 --help                 Show this help.
---override <String>    A setting, as name=value, that overrides the file. May be repeated.
+--override <String>    A setting, as name=value, that overrides server.properties. May be repeated.
 --version              Show the version.
 """
 TAKES_WORDS = True

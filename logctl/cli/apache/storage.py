@@ -14,15 +14,15 @@ from logctl.errors import LogctlError
 PURPOSE = "usage: kafka-storage {format,random-uuid} ..."
 OPTIONS = """
 --add-scram, -S <String>            Not supported: `kafka-configs.sh --alter` adds users once the node runs.
---cluster-id, -t <String>           The id of the cluster. Required with format.
---config, -c <String>               The node's server.properties. Required with format.
---feature, -f <String>              Not supported: `kafka-features.sh upgrade` changes levels once the node runs.
+--cluster-id, -t <String>           The id of the cluster. Required with the format command.
+--config, -c <String>               The node's server.properties. Required with the format command.
+--feature, -f <String>              Not supported: `kafka-features.sh upgrade` sets feature levels once the node runs.
 --help, -h                          Show this help.
 --ignore-formatted, -g              Accept directories that are formatted already.
---initial-controllers, -I <String>  The first voters: 1@host:9093:DIRECTORY-ID,...
+--initial-controllers, -I <String>  Initial voters of the metadata quorum: 1@host:9093:DIRECTORY-ID,...
 --no-initial-controllers, -N        Format without initial voters; the node can join a quorum later.
---release-version, -r <String>      Not supported: `kafka-features.sh upgrade` changes levels once the node runs.
---standalone, -s                    The node is the only voter.
+--release-version, -r <String>      Not supported: `kafka-features.sh upgrade` sets feature levels once the node runs.
+--standalone, -s                    Make this node the only initial voter of the metadata quorum.
 --version                           Show the version.
 """
 COMMANDS = {"format": tuple(table_of(OPTIONS).keys() - {"help", "version"}), "random-uuid": ()}

@@ -26,19 +26,19 @@ OPTIONS = """
 --config <String>                              With --create: a setting, as name=value. May be repeated.
 --create                                       Create a topic.
 --delete                                       Delete topics.
---delete-config <String>                       No effect: use kafka-configs.
+--delete-config <String>                       No effect: use kafka-configs to remove a topic's setting.
 --describe                                     Show topics with their partitions.
 --exclude-internal                             Leave out internal topics.
 --help                                         Show this help.
 --if-exists                                    Do not fail if the topic does not exist.
 --if-not-exists                                Do not fail if the topic exists already.
 --list                                         List the names of topics.
---partition-size-limit-per-response <Integer>  No effect.
+--partition-size-limit-per-response <Integer>  No effect: the option is accepted only for compatibility.
 --partitions <Integer>                         Total number of partitions of the topic.
---replica-assignment <String>                  Brokers of each partition: 1:2,2:3.
---replication-factor <Integer>                 Replicas of each partition.
+--replica-assignment <String>                  Broker ids of each partition's replicas, such as 1:2,2:3.
+--replication-factor <Integer>                 Number of replicas of each partition.
 --topic <String>                               Topic name, or (except with --create) a regular expression.
---topic-id <String>                            With --describe: the topic with this id.
+--topic-id <String>                            With --describe: describe the topic with this id.
 --topics-with-overrides                        Describe topics that have settings of their own.
 --unavailable-partitions                       Describe partitions without a leader.
 --under-min-isr-partitions                     Describe partitions with fewer than min.insync.replicas in sync.
@@ -194,7 +194,9 @@ def _assignment(given: GivenOptions) -> str | None:
 def _only_new(assignment: str | None, there: int) -> str | None:
     """Apache's option lists all partitions, those that exist too."""
     if assignment is not None and assignment.count(",") < there:
-        raise ScriptFailure(f"--replica-assignment must list the {there} existing partition(s), and then the new ones")
+        raise ScriptFailure(
+            f"--replica-assignment must list the replicas of the {there} existing partition(s), then of the new ones"
+        )
     return None if assignment is None else ",".join(assignment.split(",")[there:])
 
 

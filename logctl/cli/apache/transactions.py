@@ -21,20 +21,20 @@ usage: kafka-transactions.sh --bootstrap-server HOST:PORT
            {list,describe,describe-producers,abort,find-hanging,forceTerminateTransaction} ..."""
 OPTIONS = """
 --bootstrap-server <String>          A broker, as HOST:PORT. Required.
---broker-id <Integer>                With describe-producers and find-hanging: ask this broker.
+--broker-id <Integer>                With describe-producers and find-hanging: the id of the broker to query.
 --command-config <String>            File of client properties.
---coordinator-epoch <Integer>        With abort --producer-id: required; the partition's own value is used.
---duration-filter <Long>             With list: only transactions open for more milliseconds than this.
+--coordinator-epoch <Integer>        With abort --producer-id: the coordinator's epoch. Required, but ignored.
+--duration-filter <Long>             With list: show only transactions open longer than this many milliseconds.
 --help, -h                           Show this help.
---max-transaction-timeout <Integer>  With find-hanging: only transactions older than this many minutes; 15 by default.
---partition <Integer>                The partition.
+--max-transaction-timeout <Integer>  With find-hanging: minimum age of a transaction in minutes; 15 by default.
+--partition <Integer>                With describe-producers, abort and find-hanging: the partition number.
 --producer-epoch <Integer>           With abort --producer-id: the epoch of the producer. Required.
 --producer-id <Long>                 With abort, instead of --start-offset: the producer of the transaction.
 --start-offset <Long>                With abort: the first offset of the transaction.
---topic <String>                     The topic.
---transactional-id <String>          With describe: the transactional id.
---transactional-id-pattern <String>  With list: only transactional ids that match this regular expression.
---transactionalId <String>           With forceTerminateTransaction: the transactional id.
+--topic <String>                     With describe-producers, abort and find-hanging: the topic.
+--transactional-id <String>          With describe: the transactional id to describe.
+--transactional-id-pattern <String>  With list: show only transactional ids that match this regular expression.
+--transactionalId <String>           With forceTerminateTransaction: the transactional id of the transaction to end.
 --version, -v                        Show the version.
 """
 COMMANDS: Final = {

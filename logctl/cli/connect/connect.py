@@ -35,7 +35,10 @@ _Settings = Annotated[
     list[str] | None,
     typer.Option("-c", metavar="NAME=VALUE", help="A worker setting, by its Apache Kafka name. May be repeated."),
 ]
-_Config = Annotated[str | None, typer.Option(metavar="FILE", help="File of worker settings; -c takes precedence.")]
+_Config = Annotated[
+    str | None,
+    typer.Option(metavar="FILE", help="File of Connect worker settings; settings given with -c override the file."),
+]
 _Heap = Annotated[str, typer.Option(metavar="SIZE", help="Maximum heap of the worker's JVM, such as 512m or 2g.")]
 _LogLevel = Annotated[str, typer.Option(metavar="warn|info|debug", help="Log level of the worker and its connectors.")]
 _Version = Annotated[
@@ -71,10 +74,10 @@ def run_command(
     """Run a distributed worker of Apache's Kafka Connect for a cluster.
 
     The worker uses the cluster's TLS settings and login for itself and its connectors. Workers with the same group.id
-    (logctl-connect) share their connectors. It needs Java 17, and Maven for the first start.
+    (logctl-connect by default) share their connectors. The worker needs Java 17, and Maven for the first start.
 
     \b
-    Examples, a worker, a second worker of the same group, and a unit for a worker of another group:
+    Examples (a worker, a second worker of the same group, and a systemd unit for a worker of another group):
       logctl connect run --detach
       logctl connect run --detach --port 8084
       logctl connect run -C prod -c group.id=billing --systemd-unit
@@ -107,7 +110,7 @@ def _embedded_secrets(value: str) -> set[str]:
 
 def _check_jvm_options(heap: str, log_level: str, kafka_version: str | None, kafka_home: Path | None) -> None:
     if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
-        raise UsageError(f"--heap {heap} is not a size", "write it like 512m or 2g")
+        raise UsageError(f"--heap {heap} is not a size", "give a size such as 512m or 2g")
     if log_level not in ("warn", "info", "debug"):
         raise UsageError(f"--log-level must be warn, info or debug, not {log_level!r}")
     if kafka_version and kafka_home:

@@ -51,7 +51,8 @@ def install_command(
         str | None, typer.Option("--name", metavar="NAME", help="Name of the plugin. Default: the artifact's name.")
     ] = None,
     repository: Annotated[
-        str | None, typer.Option(metavar="URL", help="A Maven repository to ask besides Maven Central.")
+        str | None,
+        typer.Option(metavar="URL", help="A Maven repository to download plugins from, besides Maven Central."),
     ] = None,
     plugins: PluginFolder = None,
 ) -> None:
@@ -69,7 +70,9 @@ def install_command(
 
     home, wanted = plugins_home(plugins), [plugin_source(text, name, repository) for text in dict.fromkeys(sources)]
     if len({source.name for source in wanted}) < len(wanted):
-        raise UsageError("several plugins would get the same name", "install each plugin with a --name of its own")
+        raise UsageError(
+            "several plugins would get the same name", "install the plugins one at a time, each with its own --name"
+        )
     has_changed = False
     try:
         for source in wanted:
@@ -112,7 +115,7 @@ def _name_stale_workers(home: Path) -> None:
             if is_worker and Path((service_folder(service.name) / PLUGINS_FILE).read_text()).samefile(home):
                 start = "logctl up" if service.data else "logctl connect run"
                 warn(
-                    f"service {service.name} needs a restart for this change: run `logctl service stop "
+                    f"service {service.name} needs a restart for the plugin change: run `logctl service stop "
                     f"{service.name}`, then repeat its `{start}` command"
                 )
 
@@ -120,7 +123,7 @@ def _name_stale_workers(home: Path) -> None:
 class ListedPluginFolder(TypedDict):
     name: str
     source: Annotated[str, "Maven coordinates, or the path of the archive that the plugin was installed from"]
-    connectors: Annotated[list[str], "connector classes, as far as the plugin's service manifests name them"]
+    connectors: Annotated[list[str], "the connector classes that the plugin lists in META-INF/services"]
     size_bytes: int
     path: str
 
@@ -162,7 +165,9 @@ def _item(plugin: InstalledPlugin) -> ListedPluginFolder:
 
 
 def remove_command(
-    names: Annotated[list[str], typer.Argument(metavar="NAME...", help="Names from `logctl connect plugin list`.")],
+    names: Annotated[
+        list[str], typer.Argument(metavar="NAME...", help="The plugins to remove; see `logctl connect plugin list`.")
+    ],
     plugins: PluginFolder = None,
 ) -> None:
     """Remove Connect plugins from this machine. Connectors that use them fail after the worker's next start.

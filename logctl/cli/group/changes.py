@@ -17,7 +17,8 @@ def reset_flags(
     arguments: dict[str, Any],
     *,
     export: Annotated[
-        bool, typer.Option("--export", help="Print the new offsets as CSV, for --from-file; change nothing.")
+        bool,
+        typer.Option("--export", help="Print the new offsets as CSV that --from-file can read later; change nothing."),
     ] = False,
     to_file: Annotated[
         str | None,

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from logctl.engine.config.config_file import ConfigFileEntry
     from logctl.local.local_nodes import LocalNode
 
-NAMES: Final = {"logctl": "the bundled engine", "apache": "Apache Kafka"}
+NAMES: Final = {"logctl": "logctl's own broker", "apache": "Apache Kafka"}
 
 
 class ApacheFlags(NamedTuple):
@@ -71,7 +71,7 @@ def engine_for(folder: Path, named: str | None, flags: ApacheFlags) -> str:
     others = [node for node in local_nodes.nodes_in(folder) if node.is_running and named not in (None, node.engine)]
     if others:
         raise Declined(
-            f"node {others[0].node_id} runs with {NAMES[others[0].engine]} in {folder}",
+            f"cannot switch engines while node {others[0].node_id} runs with {NAMES[others[0].engine]} in {folder}",
             f"stop the nodes first with `logctl down{local_nodes.data_flag(folder)}`",
         )
     engine = named or engines.engine
@@ -101,7 +101,10 @@ def _switch_several(folder: Path, before: NodeEngines, named: str | None, flags:
     from logctl.cli.shell.output import note
 
     if flags.controllers == "separate" and local_nodes.engine_of(folder) == "logctl":
-        raise UsageError("--controllers separate applies only to a new cluster", "leave out --controllers")
+        raise UsageError(
+            f"--controllers separate applies only to a new cluster, and {folder} already holds a cluster",
+            "leave out --controllers",
+        )
     after = before._replace(engine=named, exceptions={}) if named else before
     if is_switched(folder) or after != before:
         asked = wish(None, (), flags)
@@ -115,7 +118,7 @@ def _switch_several(folder: Path, before: NodeEngines, named: str | None, flags:
         back = f"logctl up --engine {before.engine}{local_nodes.data_flag(folder)}"
         note(f"switching the data in {folder} to {NAMES[after.engine]}; switch back with `{back}`")
         if after.engine == "apache":
-            note("Apache Kafka acknowledges a write before it is on disk, whatever the setting log.flush.policy says")
+            note("Apache Kafka acknowledges a write before the write is on disk, regardless of log.flush.policy")
 
 
 def _default_version() -> str:
@@ -143,7 +146,7 @@ def _back_to_bundled(folder: Path) -> None:
     assert before is not None
     layout.save(folder, replace(before, engine="logctl"))
     back = f"logctl up --engine apache{local_nodes.data_flag(folder)}"
-    note(f"switching the data in {folder} from Apache Kafka to the bundled engine; switch back with `{back}`")
+    note(f"switching the data in {folder} from Apache Kafka to logctl's own broker; switch back with `{back}`")
 
 
 # -- up ----------------------------------------------------------------------------------------------------------------
@@ -449,7 +452,7 @@ def _refuse_another(log_dir: Path, properties: Mapping[str, str], cluster_id: st
     theirs = properties.get("cluster.id")
     if theirs and cluster_id and theirs != cluster_id:
         raise UsageError(
-            f"{log_dir} belongs to cluster {theirs}, not to {cluster_id}",
+            f"{log_dir} belongs to cluster {theirs}, not to cluster {cluster_id}",
             "nothing was changed; check the cluster id, or use an empty log directory",
         )
 

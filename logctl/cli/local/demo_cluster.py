@@ -129,7 +129,7 @@ def _work(
             report(COMPLETE)
 
     workload = _workload_of(starts, stopped)
-    report("creating topics and records")
+    report("creating the demo's topics and sample records")
     workload.prepare()
     workload.start()
     report(READY)

@@ -33,11 +33,11 @@ def register(app: typer.Typer) -> None:
 
 class ListedEngine(TypedDict):
     name: str
-    engine: Annotated[str, "logctl (bundled), apache or flink"]
+    engine: Annotated[str, "the kind of engine: logctl (bundled), apache or flink"]
     version: str
-    state: Annotated[str, "ready, no-java or damaged"]
+    state: Annotated[str, "state of the engine: ready, no-java (no usable Java was found) or damaged"]
     trouble: Annotated[str | None, "why the engine cannot be used"]
-    source: Annotated[str, "bundled, maven or distribution"]
+    source: Annotated[str, "origin of the engine: bundled (with logctl), maven, or distribution (--kafka-home)"]
     path: Annotated[str | None, "the folder with the engine's jars, or the unpacked distribution"]
     size_bytes: int | None
     java: Annotated[str | None, "the Java executable that runs the engine"]
@@ -67,7 +67,7 @@ LISTED = Listing(
 
 @telling(LISTED)
 def list_command(session: None) -> View:
-    """List the engines installed on this machine, with their paths and Java runtimes.
+    """List this machine's engines (logctl's broker, Apache Kafka, Flink), with their paths and Java runtimes.
 
     \b
     Example:
@@ -151,7 +151,7 @@ def install_command(
         _install_flink(version, kafka_home)
         return
     if engine != "apache":
-        raise UsageError(f"{engine!r} is not an installable engine", "run `logctl engine install apache`, or flink")
+        raise UsageError(f"{engine!r} is not an installable engine", "choose apache or flink")
     from logctl.engine import apache
 
     jdk = apache.jdk()
@@ -182,7 +182,7 @@ def _install_flink(version: str | None, kafka_home: Path | None) -> None:
     if version not in (None, FLINK_VERSION):
         raise UsageError(
             f"only Apache Flink {FLINK_VERSION} can be installed, not {version}",
-            "leave out --version, or name the gateway of another Flink with --flink URL",
+            "leave out --version, or use the SQL gateway of another Flink installation with `logctl sql --flink URL`",
         )
     found = flink_with_progress()
     note(f"Apache Flink {found.version} is in {found.place} ({len(found.jars)} jars); next: logctl up --with flink")
@@ -206,7 +206,7 @@ def _registered(home: Path, version: str | None) -> Installed:
 
     found = kafka_jars.distribution_version(home)
     if version is not None and version != found:
-        raise UsageError(f"{home} holds Apache Kafka {found}, not {version}", "leave out --version")
+        raise UsageError(f"{home} holds Apache Kafka {found}, not version {version}", "leave out --version")
     return kafka_jars.register(home)
 
 

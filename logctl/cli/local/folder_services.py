@@ -55,7 +55,7 @@ def up_with_services(
         start_nodes(detach, wait_s)
         return
     if given is None:
-        note(f"services kept from the last start: {_text(wanted)}; start without them with `--with none`")
+        note(f"services kept from the last start: {_text(wanted)}; give `--with none` to start only the nodes")
     _prepare(wanted)
     if detach:
         start_nodes(True, wait_s)
@@ -83,7 +83,9 @@ def parse_services(text: str) -> Wanted:
         if colon and not DEFAULT_PORTS[kind]:
             raise UsageError(f"--with: the service {kind} has no port", f"write {kind} without a port")
         if colon and not (port.isascii() and port.isdecimal() and len(port) <= 5 and int(port) <= 65535):
-            raise UsageError(f"--with: {port!r} is not a port", f"write it like {kind}:{DEFAULT_PORTS[kind]}")
+            raise UsageError(
+                f"--with: {port!r} is not a port", f"give a port number, such as {kind}:{DEFAULT_PORTS[kind]}"
+            )
         wanted[kind] = int(port) if colon else None
     return {kind: wanted[kind] for kind in DEFAULT_PORTS if kind in wanted}
 
@@ -145,8 +147,8 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
                 error.hint = f"choose another port with `--with {choice}`"
             elif metrics and "--metrics-port" in error.hint:
                 error.hint = (
-                    f"service {kind} takes the port {_BELOW_METRICS_PORT[kind]} below --metrics-port: free that port, "
-                    f"or run `logctl down{local_nodes.data_flag(folder)}` and start with another --metrics-port"
+                    f"service {kind} serves its metrics on --metrics-port minus {_BELOW_METRICS_PORT[kind]}: free that "
+                    f"port, or run `logctl down{local_nodes.data_flag(folder)}` and start with another --metrics-port"
                 )
             _record_failed_start(folder, kind, error)
             raise
@@ -175,7 +177,7 @@ def _record_failed_start(folder: Path, kind: str, error: LogctlError) -> None:
 
     cluster_id = next((node.cluster_id for node in local_nodes.nodes_in(folder) if node.cluster_id), None)
     bootstrap, data = ",".join(local_nodes.addresses_in(folder)), folder.resolve()
-    advice = f"remove the cause, then repeat `logctl up{local_nodes.data_flag(data)}`"
+    advice = f"fix the cause of the failed start, then repeat `logctl up{local_nodes.data_flag(data)}`"
     with suppress(LogctlError, OSError), claimed_name(kind, None) as name:
         failed = LocalService(name, kind, "failed", cluster_id=cluster_id, bootstrap=bootstrap, data=str(data))
         identity = DEFAULT_IDENTITIES.get(kind, "")

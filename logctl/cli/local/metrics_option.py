@@ -25,13 +25,16 @@ def with_metrics(folder: Path | None, asked: StartFlags, port: int | None, engin
     given = {entry.name: entry.text for entry in given_settings(asked.settings)}.get(SETTING)
     stored = "" if folder is None or SETTING in asked.unset else start_options.load(folder).settings.get(SETTING, "")
     if port is not None and given is not None:
-        raise UsageError(f"--metrics-port and -c {SETTING} both set the address of the metrics", "leave out one")
+        raise UsageError(
+            f"--metrics-port and -c {SETTING} both set the address of the metrics endpoint",
+            "give only one of the two options",
+        )
     if folder is not None and (stored or given or port is not None) and _runs_apache(folder, engine):
         instead = "`logctl metrics run` exports the metrics of any cluster"
         if given or port is not None:
             flag = f"-c {SETTING}" if given else "--metrics-port"
             raise UsageError(f"{flag} works only with logctl's own broker, not with Apache Kafka", instead)
-        note(f"Apache Kafka has no endpoint for the stored setting {SETTING}; {instead}")
+        note(f"Apache Kafka has no metrics endpoint, so the stored setting {SETTING} is ignored; {instead}")
         return asked
     if port is not None:
         given = f"{stored.rpartition(':')[0] or '127.0.0.1'}:{port}"
@@ -68,7 +71,7 @@ def refuse_taken_metrics_ports(layout: ClusterLayout, node_ids: Sequence[int], c
     from logctl.engine.network.port_owner import refuse_taken
 
     planned = {port: member.node_id for member in layout.members for port in (member.port, member.inner_port)}
-    hint = "free the address, or choose another first port with `logctl up --metrics-port`"
+    hint = "free the address, or choose other metrics ports with `logctl up --metrics-port PORT`"
     for node_id in node_ids:
         text = next((entry.text for entry in chosen.entries(node_id) if entry.name == SETTING), "")
         if not text or "${" in text:  # only the node resolves references to config providers
@@ -78,7 +81,7 @@ def refuse_taken_metrics_ports(layout: ClusterLayout, node_ids: Sequence[int], c
             raise UsageError(
                 f"node {node_id} cannot serve metrics on port {port}: node {planned[port]} needs that port for Kafka's "
                 "protocol",
-                "choose another first port with `logctl up --metrics-port`",
+                "choose other metrics ports with `logctl up --metrics-port PORT`",
             )
         refuse_taken(port, hint, host)
 

@@ -147,7 +147,7 @@ def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
                     cluster = RehearsedCluster(inner, data, RehearsedMachines(hosts, data))
                     for node_id in sorted(brokers.keys() - seen.brokers.keys()):
                         cluster.stop(node_id)
-                        note(f"stopped node {node_id}, which is down in the real cluster")
+                        note(f"stopped node {node_id} of the test cluster, because it is down in the real cluster")
                     yield cluster
         finally:
             os.environ.clear()
@@ -191,7 +191,7 @@ def _start(folder: Path, brokers: Mapping[int, _CopiedBroker], reading: int | No
     from logctl.local.local_cluster import save_layout
 
     ids = sorted(brokers)
-    note(f"rehearsing on {counted(len(ids), 'node')} in {folder.parent}")
+    note(f"rehearsing the playbook on a temporary test cluster of {counted(len(ids), 'node')} in {folder.parent}")
     layout = new_layout(folder, len(ids), _first_port(len(ids)), new_cluster_id())
     members = [member._replace(node_id=node_id) for member, node_id in zip(layout.members, ids, strict=True)]
     members = [one if brokers[one.node_id].votes else one._replace(votes=False, directory_id="") for one in members]
@@ -260,7 +260,7 @@ def _assignment(topic: Topic) -> tuple[tuple[int, ...], ...]:
     if len(counts) > 1:
         note(
             f"the partitions of {topic.name} have different numbers of replicas; "
-            f"on the test cluster, each partition has {min(counts)}"
+            f"on the test cluster, each partition has {counted(min(counts), 'replica')}"
         )
     return tuple(one.replicas[: min(counts)] for one in topic.partitions)
 
@@ -277,7 +277,9 @@ def check_rehearsal(
     nodes = sorted(_brokers_of(session, observe(session.cluster, Wants(None), session.deadline)))
     for fault in faults:
         if fault.step not in steps:
-            raise UsageError(f"--fault: there is no step {fault.step}", f"steps of the playbook: {', '.join(steps)}")
+            raise UsageError(
+                f"--fault: the playbook has no step {fault.step}", f"steps of the playbook: {', '.join(steps)}"
+            )
         if fault.node_id not in nodes:
             raise UsageError(f"--fault: there is no node {fault.node_id}", f"known nodes: {', '.join(map(str, nodes))}")
 

@@ -55,7 +55,8 @@ class RehearsedMachines:
         host = self.machines()[select(self.machines(), [name])[0]]
         if host.node_id is None:
             raise UsageError(
-                f"the inventory has no node id for {host.name}", "add node_id to the machine's entry in the inventory"
+                f"the context's inventory has no node id for machine {host.name}",
+                "add node_id to the machine's entry in the inventory",
             )
         node = local_nodes.describe(local_nodes.log_dir_of(self._folder, host.node_id))
         if action != "start" and node.is_running:

@@ -87,7 +87,7 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
     check_format(asked.log_format)
     if "," in str(folder):
         raise UsageError(
-            f"the data folder {folder} has a comma in its name, which separates folders in log.dirs",
+            f"the path of the data folder {folder} contains a comma, which log.dirs would read as a separator",
             "choose another folder with --data DIR",
         )
     given = {entry.name: entry.text for entry in given_settings(asked.settings)}
@@ -118,7 +118,7 @@ def _differences(before: StartOptions, after: StartOptions) -> str:
     flags = [f"-c {name}" for name in sorted(names) if before.settings.get(name) != after.settings.get(name)]
     flags += ["--heap"] if before.heap != after.heap else []
     flags += ["--log-format"] if before.log_format != after.log_format else []
-    return ", ".join(flags) or "settings of single nodes"
+    return ", ".join(flags) or "the settings of individual nodes"
 
 
 def make_folder(folder: Path) -> None:

@@ -21,7 +21,10 @@ def with_store(asked: StartFlags, tier: str | None) -> StartFlags:
     from logctl.tier.location import url_of
 
     if URL_SETTING in (*asked.unset, *(entry.name for entry in given_settings(asked.settings))):
-        raise UsageError(f"--tier sets {URL_SETTING}, which is also given with -c or --unset", "keep one of the two")
+        raise UsageError(
+            f"--tier sets {URL_SETTING}, which is also given with -c or --unset",
+            "give either --tier or the setting, not both",
+        )
     try:
         return asked._replace(settings=[*asked.settings, f"{URL_SETTING}={url_of(tier)}"], check_store=True)
     except UsageError as error:
@@ -62,7 +65,7 @@ def prepare_store(folder: Path | None, asked: StartFlags, *, folders_only: bool 
     probe(store)
     note(f"tiered storage uses {store.url}; turn it on for a topic with `logctl tier enable TOPIC`")
     if folder is None:
-        note("uploaded objects remain in the store when the node stops, unless their topics are deleted first")
+        note("uploaded segments remain in tiered storage when the node stops, unless their topics are deleted first")
 
 
 def warn_of_missing_folder(folder: Path, asked: StartFlags) -> None:
@@ -97,11 +100,11 @@ def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) 
     if old is None or old == new or not _has_used_store(folder, before):
         return
     if new is None:
-        change, way = "without a store", "if no topic has records there any more"
+        change, way = "without tiered storage", "if no topic has records in tiered storage any more"
     else:
-        change, way = f"with {new}", "if the new URL leads to the same objects or to a copy of them"
+        change, way = f"after a change to {new}", "if the new URL leads to the same objects or to a copy of them"
     raise Declined(
-        f"the nodes of {folder} have used tiered storage in {old}; {change}, uploaded records could not be read",
+        f"the nodes of {folder} have used tiered storage in {old}; {change}, uploaded records would be unreadable",
         f"{way}, repeat the change with `logctl up --change-tier`",
     )
 

@@ -146,7 +146,9 @@ Tier = Annotated[
 ChangeTier = Annotated[
     bool,
     typer.Option(
-        "--change-tier", help="Allow replacing or removing the store of a data folder that has used tiered storage."
+        "--change-tier",
+        help="Allow changing or unsetting the location of tiered storage after the nodes have used it; records in the "
+        "old location may become unreadable.",
     ),
 ]
 MetricsPort = Annotated[
@@ -154,8 +156,9 @@ MetricsPort = Annotated[
     typer.Option(
         "--metrics-port",
         metavar="PORT",
-        help="Serve /metrics, /health and /ready on this loopback port; other nodes use the next ports, and the "
-        "services of --with the ports below. 0 picks free ports. Default: as at the last start, or none.",
+        help="Serve the first node's /metrics, /health and /ready on this loopback port. Other nodes use the following "
+        "ports, and services started by --with use the preceding ports. 0 picks free ports. Default: as at the last "
+        "start, or none.",
         min=0, max=65535,
     ),
 ]  # fmt: skip
@@ -316,7 +319,9 @@ def start_one_detached(folder: Path, asked: StartFlags, wait_s: float) -> None:
         node = local_nodes.describe(log_dir)
         if not node.addresses or not lifecycle.answers(node.addresses[0], wait_s, has_tls=has_tls):
             started.end(signal.SIGTERM)
-            raise OperationFailed("the node did not answer after its start, and was stopped", f"see {log_dir}.log")
+            raise OperationFailed(
+                "the node was stopped, because it did not answer requests after its start", f"see {log_dir}.log"
+            )
     remember_port(folder, chosen.options, node.addresses)
     process = f"process {node.pid}, log in {node.diary}"
     note(f"node {node.node_id} is ready at {node.addresses[0]} ({process}){metrics_text(node)}")

@@ -22,34 +22,52 @@ _Host = Annotated[
     typer.Option("--host", metavar="ADDRESS", help="Address to listen on. A non-loopback address needs --insecure."),
 ]
 _Insecure = Annotated[
-    bool, typer.Option("--insecure", help="Allow listening beyond loopback; the exporter has no TLS and no login.")
+    bool,
+    typer.Option("--insecure", help="Allow listening on a non-loopback address; the exporter has no TLS and no login."),
 ]
 _ReadTimeout = Annotated[
-    str, typer.Option(metavar="DURATION", help="Time limit for reading the cluster; a short scrape_timeout lowers it.")
+    str,
+    typer.Option(
+        metavar="DURATION",
+        help="Time limit for reading the cluster in each scrape; a shorter scrape_timeout in Prometheus lowers the "
+        "limit.",
+    ),
 ]
 _TopicFilter = Annotated[
-    list[str] | None, typer.Option(metavar="REGEX", help="Export only topics whose name has a match. Repeatable.")
+    list[str] | None,
+    typer.Option(
+        metavar="REGEX", help="Export only topics whose name contains a match of this regular expression. Repeatable."
+    ),
 ]
 _TopicExclude = Annotated[
-    list[str] | None, typer.Option(metavar="REGEX", help="Leave out topics whose name has a match. Repeatable.")
+    list[str] | None,
+    typer.Option(
+        metavar="REGEX", help="Leave out topics whose name contains a match of this regular expression. Repeatable."
+    ),
 ]
 _GroupFilter = Annotated[
-    list[str] | None, typer.Option(metavar="REGEX", help="Export only groups whose name has a match. Repeatable.")
+    list[str] | None,
+    typer.Option(
+        metavar="REGEX", help="Export only groups whose name contains a match of this regular expression. Repeatable."
+    ),
 ]
 _GroupExclude = Annotated[
-    list[str] | None, typer.Option(metavar="REGEX", help="Leave out groups whose name has a match. Repeatable.")
+    list[str] | None,
+    typer.Option(
+        metavar="REGEX", help="Leave out groups whose name contains a match of this regular expression. Repeatable."
+    ),
 ]
 _Skip = Annotated[
     list[str] | None,
-    typer.Option(metavar="groups|time_lag|sizes|health", help="Do not read this part of the metrics. Repeatable."),
+    typer.Option(metavar="groups|time_lag|sizes|health", help="Do not collect this category of metrics. Repeatable."),
 ]
 _Fetches = Annotated[
     int | None,
     typer.Option(
         metavar="N",
         min=1,
-        help="Lagging partitions whose oldest unread record is fetched in one reading, for the lag in seconds. "
-        f"Default: {DEFAULT_FETCH_LIMIT}.",
+        help="Maximum number of records fetched per scrape to compute consumer lag in seconds (the oldest unread "
+        f"record of each lagging partition). Default: {DEFAULT_FETCH_LIMIT}.",
     ),
 ]
 
@@ -70,8 +88,8 @@ def run_command(
 ) -> ServiceMain:
     """Export the topics, groups, sizes and health of any cluster to Prometheus.
 
-    Each scrape of /metrics reads the cluster. The names are those of kafka_exporter, and logctl_* for the lag in
-    seconds, group states, sizes and health findings. A value that cannot be read is absent, and counted in
+    Each scrape of /metrics reads the cluster. The metric names are those of kafka_exporter, and logctl_* for the lag
+    in seconds, group states, sizes and health findings. A value that cannot be read is absent, and counted in
     logctl_exporter_errors_total. /health and /ready are on the same port. The exporter also starts while the cluster is
     unreachable.
 
@@ -99,10 +117,10 @@ def show_command(
     skip: _Skip = None,
     time_lag_fetches: _Fetches = None,
 ) -> None:
-    """Print one reading of a cluster's metrics in Prometheus's text format.
+    """Print a cluster's metrics once, in Prometheus's text format.
 
-    The metrics are those of `logctl metrics run`. Exits with 4 if a part could not be read, and with 7 if no broker
-    answered; the values that were read are printed in both cases.
+    The metrics are those of `logctl metrics run`. Exits with 4 if some metrics could not be read, and with 7 if no
+    broker answered; the values that were read are printed in both cases.
 
     \b
     Examples:
@@ -121,7 +139,7 @@ def show_command(
         raise reading.failures[reading.parts[0]][0]
     if reading.failures:
         sentences = (f"{part}: {error}" for part, errors in reading.failures.items() for error in errors)
-        raise PartialFailure("the metrics are incomplete", list(dict.fromkeys(sentences)))
+        raise PartialFailure("some of the cluster's metrics could not be read", list(dict.fromkeys(sentences)))
 
 
 def _print(body: bytes) -> None:
@@ -143,7 +161,10 @@ def _scope(topics: _Patterns, groups: _Patterns, skip: list[str] | None, fetches
     if "groups" not in parts and any(groups):
         raise UsageError("--skip groups cannot be combined with a filter for groups", "leave out one of the options")
     if "time_lag" not in parts and fetches is not None:
-        raise UsageError("--time-lag-fetches has no effect when --skip leaves out time_lag", "leave out the option")
+        raise UsageError(
+            "--time-lag-fetches has no effect when --skip turns off the time_lag metrics",
+            "leave out --time-lag-fetches",
+        )
     topic_filter = name_filter("topic", topics[0] or (), topics[1] or ())
     group_filter = name_filter("group", groups[0] or (), groups[1] or ())
     return ExportScope(topic_filter, group_filter, parts, fetches or DEFAULT_FETCH_LIMIT)

@@ -71,7 +71,9 @@ class ExporterService:
             if is_first and isinstance(error, AccessDenied | Declined | UsageError):
                 raise
             if self._cluster_error is None and not self._service.stopping.is_set():
-                self._service.report_problem(Problem(error.message, error.hint or "check the cluster"))
+                self._service.report_problem(
+                    Problem(error.message, error.hint or "check that the cluster's brokers are running and reachable")
+                )
             self._cluster_error = self._latest_error = error
         else:
             self._cluster_error = self._latest_error = None
@@ -94,7 +96,9 @@ class ExporterService:
         for part, errors in reading.failures.items():
             if part not in self._incomplete:
                 more = f" (and {len(errors) - 1:,} more errors)" if len(errors) > 1 else ""
-                self._service.log("incomplete", f"Part {part} is incomplete: {errors[0].message}{more}", part=part)
+                self._service.log(
+                    "incomplete", f"The {part} metrics are incomplete: {errors[0].message}{more}", part=part
+                )
         for part in sorted(self._incomplete - reading.failures.keys()):
-            self._service.log("complete", f"Part {part} is complete again", part=part)
+            self._service.log("complete", f"The {part} metrics are complete again", part=part)
         self._incomplete = set(reading.failures)

@@ -22,8 +22,8 @@ _Cluster = Annotated[
     typer.Option(
         "--cluster",
         metavar="NAME",
-        help="Value of the label `cluster`. Give the name of the cluster's context: the commands in alerts then "
-        "use that context. Default: the name of the data folder.",
+        help="Value of the Prometheus label `cluster`. If the value is the name of a logctl context, the commands "
+        "suggested in alerts use that context. Default: the name of the data folder.",
     ),
 ]
 _Data = Annotated[
@@ -39,39 +39,60 @@ _Interval = Annotated[
     str | None,
     typer.Option(
         metavar="DURATION",
-        help="Time between scrapes, from 1s to 2m. The waiting times of alerts are multiples of the interval. "
-        "Default: the folder's last interval, or 15s.",
+        help="Time between scrapes, from 1s to 2m. The `for` durations of alerts are multiples of the interval. "
+        "Default: the interval last used for the output folder, or 15s.",
+    ),
+]
+_Nodes = Annotated[
+    _Endpoints,
+    typer.Option(
+        "--node", metavar="HOST:PORT,...", help="Metrics endpoints of the nodes to scrape. May be repeated."
+    ),
+]
+_Exporters = Annotated[
+    _Endpoints,
+    typer.Option(
+        "--exporter",
+        metavar="HOST:PORT,...",
+        help="Endpoints of the exporters (`logctl metrics run`) to scrape. May be repeated.",
+    ),
+]
+_Services = Annotated[
+    _Endpoints,
+    typer.Option(
+        "--service",
+        metavar="HOST:PORT,...",
+        help="Metrics endpoints of the logctl services to scrape. May be repeated.",
     ),
 ]
 
 
 def setup_command(
-    folder: Annotated[Path, typer.Argument(metavar="DIR", help="Folder for the files; created if missing.")],
+    folder: Annotated[
+        Path, typer.Argument(metavar="DIR", help="Folder for the Prometheus and Grafana files; created if missing.")
+    ],
     cluster: _Cluster = None,
     data: _Data = None,
-    nodes: Annotated[
-        _Endpoints, typer.Option("--node", metavar="HOST:PORT,...", help="Metrics endpoints of nodes. May be repeated.")
-    ] = None,
-    exporters: Annotated[
-        _Endpoints,
-        typer.Option("--exporter", metavar="HOST:PORT,...", help="Endpoints of `logctl metrics run`. May be repeated."),
-    ] = None,
-    services: Annotated[
-        _Endpoints,
-        typer.Option("--service", metavar="HOST:PORT,...", help="Metrics endpoints of services. May be repeated."),
-    ] = None,
+    nodes: _Nodes = None,
+    exporters: _Exporters = None,
+    services: _Services = None,
     interval: _Interval = None,
     strimzi_labels: Annotated[
-        bool, typer.Option("--strimzi-labels", help="Add the labels by which Strimzi's dashboards select series.")
+        bool,
+        typer.Option("--strimzi-labels", help="Add the Prometheus labels that Strimzi's Grafana dashboards filter on."),
     ] = False,
     overwrite: Annotated[
-        bool, typer.Option("--overwrite", help="Replace edited and foreign files, after saving each as NAME.bak.")
+        bool,
+        typer.Option(
+            "--overwrite",
+            help="Replace files that were edited or that logctl did not write, after saving each as NAME.bak.",
+        ),
     ] = False,
 ) -> None:
     """Write a Prometheus configuration, alert rules and a Grafana dashboard into a folder.
 
     Prints the command that starts Prometheus. Each cluster has its own file of targets: repeat the command to add a
-    cluster, or after a cluster's nodes or services have changed. A running Prometheus follows the files of targets.
+    cluster, or after a cluster's nodes or services have changed. A running Prometheus reloads the target files.
 
     \b
     Examples:
@@ -87,7 +108,8 @@ def setup_command(
     texts = monitoring_files(monitored, interval_s, strimzi_labels=strimzi_labels)
     for line in write_files(folder, texts, interval_s, overwrite=overwrite):
         note(line)
-    note(f"cluster {monitored.name}: {', '.join(f'{target.role} {target.address}' for target in monitored.targets)}")
+    targets = ", ".join(f"{target.role} {target.address}" for target in monitored.targets)
+    note(f"scrape targets of cluster {monitored.name}: {targets}")
     for warning in warnings:
         warn(warning)
     note("import the dashboard into Grafana, and start Prometheus; a running Prometheus reads new rules at SIGHUP:")
@@ -98,5 +120,5 @@ def setup_command(
 def _interval_s(text: str) -> int:
     interval_s = parse_duration_s(text)
     if interval_s % 1 or interval_s > _MAX_INTERVAL_S:
-        raise UsageError(f"--interval {text} cannot be used", "give whole seconds, from 1s to 2m")
+        raise UsageError(f"--interval {text} is not a valid scrape interval", "give whole seconds, from 1s to 2m")
     return int(interval_s)

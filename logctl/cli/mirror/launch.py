@@ -37,9 +37,9 @@ if TYPE_CHECKING:
 _REGISTRY_TIMEOUT_S: Final = 15.0
 _SHOWN_FAILURES: Final = 50
 _NOT_MOVED: Final = {
-    GroupVerdict.ACTIVE_ON_TARGET: "they have members on the target",
-    GroupVerdict.FOREIGN_OFFSET: "the target has offsets that the mirror did not write",
-    GroupVerdict.NOT_TRANSLATED: "some of their offsets have no translation",
+    GroupVerdict.ACTIVE_ON_TARGET: "the groups have members there",
+    GroupVerdict.FOREIGN_OFFSET: "the groups have offsets there that the mirror did not write",
+    GroupVerdict.NOT_TRANSLATED: "some of the offsets cannot be translated",
 }
 
 
@@ -80,7 +80,7 @@ def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side:
     service_settings(REGISTRY, call.target, call.approach)  # refuses an invalid URL
     if record_settings(call.target, call.approach).masks:
         raise Declined(
-            f"masking rules are in force for the {side}, and a mirror copies records without masks",
+            f"masking rules apply to the {side} cluster, but a mirror copies records unmasked",
             "run the mirror with contexts that have no masking rules",
         )
     return call
@@ -112,7 +112,7 @@ def _show_dry_run(
     if form in (output.Format.TABLE, output.Format.WIDE):
         output.write("".join(f"{neutral(line)}\n" for line in dry_run_lines(view)))
     if control.definition is not None and (changes := start.definition_changes(control.definition, definition)):
-        output.note(neutral(f"all instances of mirror {definition.name} would use {changes}"))
+        output.note(neutral(f"all instances of mirror {definition.name} would switch to {changes}"))
     if view.errors:
         failures = ["; ".join(filter(None, (error.message, error.hint))) for error in view.errors.values()]
         raise PartialFailure(f"mirror {definition.name} would not copy everything", failures)
@@ -155,7 +155,8 @@ def _summarize(mirror: str, result: PassResult) -> None:
     done = result.partitions - len(result.stops)
     output.write(
         f"mirror {mirror} copied {counted(result.records, 'record')} ({size_text(result.size_bytes)}); {done:,} of "
-        f"{counted(result.partitions, 'partition')} in {counted(result.topics, 'topic')} reached the source's end\n"
+        f"{counted(result.partitions, 'partition')} in {counted(result.topics, 'topic')} reached the source's end "
+        "offset\n"
     )
     _summarize_groups(result)
     failures = stop_sentences(result.stops)
@@ -163,7 +164,7 @@ def _summarize(mirror: str, result: PassResult) -> None:
     for sentence in failures[:_SHOWN_FAILURES]:
         output.warn(neutral(sentence))
     if len(failures) > _SHOWN_FAILURES:
-        output.warn(f"{len(failures) - _SHOWN_FAILURES} more are not shown")
+        output.warn(f"{len(failures) - _SHOWN_FAILURES} more problems are not shown")
     if failures:
         counts = {"stopped partition": len(result.stops), "other problem": len(result.problems)}
         found = " and ".join(counted(count, noun) for noun, count in counts.items() if count)
@@ -173,10 +174,14 @@ def _summarize(mirror: str, result: PassResult) -> None:
 def _summarize_groups(result: PassResult) -> None:
     if result.groups and not any(problem.area == "groups" for problem in result.problems):
         moved = sum(verdicts.isdisjoint(_NOT_MOVED) for verdicts in result.groups.values())
-        output.write(f"translated offsets are on the target for {moved:,} of {counted(len(result.groups), 'group')}\n")
+        output.write(
+            f"translated offsets are on the target cluster for {moved:,} of {counted(len(result.groups), 'group')}\n"
+        )
     for verdict, reason in _NOT_MOVED.items():
         if groups := [group for group, verdicts in result.groups.items() if verdict in verdicts]:
-            output.warn(neutral(f"groups were not moved, because {reason}: {listed(groups, 10)}"))
+            outcome = "the offsets of these groups were not all copied to the target cluster"
+            output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))
     if groups := [group for group, verdicts in result.groups.items() if GroupVerdict.INEXACT in verdicts]:
-        reason = "their offsets precede the offset map or the target's first record"
-        output.warn(neutral(f"groups may read records again or miss records, because {reason}: {listed(groups, 10)}"))
+        reason = "their offsets precede the oldest offset that the mirror can translate, or the target's first record"
+        outcome = "on the target cluster, these groups may read records again or miss records"
+        output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))

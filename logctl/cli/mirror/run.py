@@ -21,63 +21,136 @@ _Topics = Annotated[
     list[str] | None,
     _option("--topic", "PATTERN", "Copy the topics that match this shell pattern; repeatable. Default: all topics."),
 ]
-_Exclude = Annotated[list[str] | None, _option("--exclude", "PATTERN", "Leave out matching topics; repeatable.")]
+_Exclude = Annotated[
+    list[str] | None,
+    _option("--exclude", "PATTERN", "Do not copy the topics that match this shell pattern; repeatable."),
+]
 _Groups = Annotated[
     list[str] | None,
-    _option("--group", "PATTERN", "Translate the offsets of matching groups; repeatable. Default: all groups."),
+    _option(
+        "--group",
+        "PATTERN",
+        "Translate the offsets of the consumer groups that match this shell pattern; repeatable. Default: all groups.",
+    ),
 ]
 _ExcludeGroups = Annotated[
-    list[str] | None, _option("--exclude-group", "PATTERN", "Leave out matching groups; repeatable.")
+    list[str] | None,
+    _option(
+        "--exclude-group",
+        "PATTERN",
+        "Do not translate the offsets of the consumer groups that match this shell pattern; repeatable.",
+    ),
 ]
-_Prefix = Annotated[bool, typer.Option("--prefix", help="Name each copy SOURCE_ALIAS.TOPIC, as MirrorMaker does.")]
-_Acls = Annotated[bool, typer.Option("--acls", help="Copy the ACLs of the topics and groups.")]
-_Schemas = Annotated[bool, typer.Option("--schemas", help="Copy the schemas of the topics, with their ids.")]
+_Prefix = Annotated[
+    bool, typer.Option("--prefix", help="Name each copied topic SOURCE_ALIAS.TOPIC, as MirrorMaker does.")
+]
+_Acls = Annotated[bool, typer.Option("--acls", help="Also copy the ACLs of the mirrored topics and groups.")]
+_Schemas = Annotated[
+    bool, typer.Option("--schemas", help="Also copy the schemas of the mirrored topics, keeping the schema ids.")
+]
 _Rate = Annotated[
-    str | None, _option("--rate", "SIZE", "Most bytes a second that this instance copies, such as 50MiB.")
+    str | None, _option("--rate", "SIZE", "Maximum bytes per second that this mirror instance copies, such as 50MiB.")
 ]
-_Once = Annotated[bool, typer.Option("--once", help="Copy to the source's present ends, move the groups, and exit.")]
-_DryRun = Annotated[bool, typer.Option("--dry-run", help="Show topics, sizes, settings and groups; write nothing.")]
+_Once = Annotated[
+    bool,
+    typer.Option(
+        "--once",
+        help="Copy up to the source's current end offsets, commit the groups' translated offsets on the target, and "
+        "exit.",
+    ),
+]
+_DryRun = Annotated[
+    bool,
+    typer.Option("--dry-run", help="Show the topics, sizes, settings and groups that would be copied; write nothing."),
+]
 _Output = Annotated[Format | None, typer.Option("-o", "--output", help="With --dry-run: the output format.")]
 _File = Annotated[
     str | None,
-    typer.Option("-f", "--file", metavar="FILE", help="Read options from this YAML file; the command line overrides."),
+    typer.Option(
+        "-f",
+        "--file",
+        metavar="FILE",
+        help="Read options from this YAML file; options on the command line take precedence.",
+    ),
 ]
-_Mirror = Annotated[str | None, _option("--mirror", "NAME", "The name of the mirror. Default: the source's alias.")]
+_Mirror = Annotated[
+    str | None, _option("--mirror", "NAME", "The name of the mirror. Default: the source cluster's alias.")
+]
 _SourceAlias = Annotated[
     str | None,
-    _option("--source-alias", "NAME", "The source in prefixes and checkpoints. Default: its context, or 'source'."),
+    _option(
+        "--source-alias",
+        "NAME",
+        "Name of the source cluster in topic prefixes and checkpoints. Default: the name of its context, or 'source'.",
+    ),
 ]
 _TargetAlias = Annotated[
     str | None,
-    _option("--target-alias", "NAME", "The target in prefixes and heartbeats. Default: its context, or 'target'."),
+    _option(
+        "--target-alias",
+        "NAME",
+        "Name of the target cluster in topic prefixes and heartbeats. Default: the name of its context, or 'target'.",
+    ),
 ]
 _Replicas = Annotated[
     int | None,
-    _option("--replication-factor", "N", "Replicas of new topics. Default: as on the source, if brokers suffice."),
+    _option(
+        "--replication-factor",
+        "N",
+        "Replication factor of the topics created on the target. Default: as on the source, if the target has enough "
+        "brokers.",
+    ),
 ]
 _SourceRegistry = Annotated[
-    str | None, _option("--source-registry", "URL", "The source's schema registry. Default: its context's, or local.")
+    str | None,
+    _option(
+        "--source-registry",
+        "URL",
+        "URL of the source cluster's schema registry. Default: the context's schema.registry.url, or a local registry.",
+    ),
 ]
 _TargetRegistry = Annotated[
-    str | None, _option("--target-registry", "URL", "The target's schema registry. Default: its context's, or local.")
+    str | None,
+    _option(
+        "--target-registry",
+        "URL",
+        "URL of the target cluster's schema registry. Default: the context's schema.registry.url, or a local registry.",
+    ),
 ]
 _SessionTimeout = Annotated[
     str | None,
-    _option("--session-timeout", "DURATION", "Silence after which other instances take over. Default: 10s."),
+    _option(
+        "--session-timeout",
+        "DURATION",
+        "Time without heartbeats after which other mirror instances take over an instance's partitions. Default: 10s.",
+    ),
 ]
 _TopicInterval = Annotated[
     str | None,
-    _option("--topic-interval", "DURATION", "Time between checks of topics, stops, ACLs and schemas. Default: 10s."),
+    _option(
+        "--topic-interval",
+        "DURATION",
+        "Time between checks for changed topics, ACLs and schemas, and of partitions whose copying has stopped. "
+        "Default: 10s.",
+    ),
 ]
 _GroupInterval = Annotated[
-    str | None, _option("--group-interval", "DURATION", "Time between translations of group offsets. Default: 5s.")
+    str | None,
+    _option("--group-interval", "DURATION", "Time between updates of group offsets on the target. Default: 5s."),
 ]
 _StatusInterval = Annotated[
-    str | None, _option("--status-interval", "DURATION", "Time between an instance's status reports. Default: 2s.")
+    str | None,
+    _option(
+        "--status-interval",
+        "DURATION",
+        "Time between a mirror instance's updates of its status, which `logctl mirror status` shows. Default: 2s.",
+    ),
 ]
 
 
-@service_command_with_own_clusters("mirror", "With --detach, --once or --dry-run: how long to wait for the start.")
+@service_command_with_own_clusters(
+    "mirror", "With --detach, --once or --dry-run: how long to wait for the mirror to start."
+)
 def run_command(
     launch: ServiceLaunch,
     source: _From = None, target: _To = None,
@@ -92,9 +165,9 @@ def run_command(
 ) -> PreparedService:  # fmt: skip
     """Copy topics from one cluster to another exactly once, and translate the offsets of consumer groups.
 
-    New topics, partitions and settings follow. The mirror keeps its state on the target, and never writes to the
-    source. Instances with the same mirror name share the partitions; the options of the instance that started last
-    decide what all of them copy. With --once, the exit code is 1 if a partition has stopped.
+    New topics, new partitions and changed settings are copied too. The mirror keeps its state on the target, and never
+    writes to the source. Instances with the same mirror name share the partitions; the options of the instance that
+    started last decide what all instances copy. With --once, the exit code is 1 if copying a partition has stopped.
 
     \b
     Examples:
@@ -113,7 +186,7 @@ def run_command(
     if form is not None and not dry_run:
         raise UsageError("--output requires --dry-run", "`logctl mirror status` lists the state of a mirror")
     if file == "-" and launch.mode is not None:
-        raise UsageError(f"{launch.mode} cannot read the options from stdin", "give --file a path")
+        raise UsageError(f"--file - (stdin) cannot be combined with {launch.mode}", "give --file a path")
     given = {
         "from": source, "to": target, "mirror": mirror, "source-alias": source_alias, "target-alias": target_alias,
         "topics": topics, "exclude": exclude, "groups": groups, "exclude-groups": exclude_groups,

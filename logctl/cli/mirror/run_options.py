@@ -43,7 +43,7 @@ def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]
     options.update({name: value for name, value in given.items() if value is not None and value != []})
     for name, cluster in (("from", "source"), ("to", "target")):
         if name not in options:
-            raise UsageError(f"the {cluster} cluster is not named", f"give --{name} with a context or HOST:PORT")
+            raise UsageError(f"the mirror has no {cluster} cluster", f"give --{name} with a context or HOST:PORT")
     return options
 
 
@@ -51,7 +51,7 @@ def _read_file(path: str) -> dict[str, Any]:
     hint = f"the fields are {', '.join(_FIELDS)}"
     document = yaml_text.load(read_text(path, "the mirror's options", max_bytes=_MAX_FILE_BYTES), path)
     if not isinstance(document, dict):
-        raise UsageError(f"{path}: the file must have fields such as `from: old`", hint)
+        raise UsageError(f"{path}: the file must be a YAML mapping, with fields such as `from: CONTEXT`", hint)
     for name, value in document.items():
         if (kind := _FIELDS.get(name)) is None:
             raise UsageError(f"{path}: unknown field {name!r}", hint)
@@ -63,7 +63,9 @@ def _read_file(path: str) -> dict[str, Any]:
             quote = "put names that YAML reads as numbers in quotes" if kind in (str, list) else ""
             raise UsageError(f"{path}: {name} must be {_KINDS[kind]}", quote)
     if document.get("topics") == []:
-        raise UsageError(f"{path}: topics is empty", "name a topic, or leave the field out to copy all topics")
+        raise UsageError(
+            f"{path}: the field `topics` is empty", "name a topic, or leave the field out to copy all topics"
+        )
     return document
 
 
@@ -72,9 +74,12 @@ def requested_definition(options: Mapping[str, Any], source: str | None, target:
     aliases = options.get("source-alias", source or "source"), options.get("target-alias", target or "target")
     for alias in aliases:
         if not _ALIAS.fullmatch(alias):
-            raise UsageError(f"{alias!r} is not a valid alias", "use 1 to 63 letters, digits, '.', '_' or '-'")
+            raise UsageError(f"{alias!r} is not a valid cluster alias", "use 1 to 63 letters, digits, '.', '_' or '-'")
     if aliases[0] == aliases[1]:
-        raise UsageError(f"source and target are both named {aliases[0]}", "name two clusters, with different aliases")
+        raise UsageError(
+            f"the source and the target cluster both have the alias {aliases[0]}",
+            "name two different clusters, or set --source-alias or --target-alias",
+        )
     name = options.get("mirror", aliases[0])
     check_mirror_name(name)
     if not 1 <= options.get("replication-factor", 1) <= 0x7FFF:
@@ -101,12 +106,15 @@ def _check_patterns(options: Mapping[str, Any]) -> None:
     topics = [*options.get("topics", ()), *options.get("exclude", ())]
     groups = [*options.get("groups", ()), *options.get("exclude-groups", ())]
     if sum(len(ascii(pattern)) + 4 for pattern in (*topics, *groups)) > _MAX_PATTERN_BYTES:
-        raise UsageError("the patterns have more than 256 KiB", "replace lists of names by patterns such as 'orders-*'")
+        raise UsageError(
+            "the topic and group patterns exceed 256 KiB in total",
+            "replace lists of names by patterns such as 'orders-*'",
+        )
     for pattern in topics:
         if not _TOPIC_PATTERN.fullmatch(pattern):
             raise UsageError(
-                f"no topic can match {pattern!r}",
-                "give a name or a shell pattern such as 'orders-*', and repeat the option for each",
+                f"no valid topic name can match the pattern {pattern!r}",
+                "give a name or a shell pattern such as 'orders-*', and repeat the option for each pattern",
             )
     if "" in groups:
         raise UsageError("a group pattern is empty", "give a name or a shell pattern such as 'billing-*'")

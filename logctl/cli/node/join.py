@@ -93,8 +93,8 @@ def join_command(
     """Start a new node on this machine and add it to a running cluster of logctl's own brokers (not Apache Kafka).
 
     Without --directory the node is created in the data folder that `logctl up --nodes` made, and uses the ports
-    that follow the last node's ports. With --directory it gets the other brokers' topic and group defaults, such as
-    min.insync.replicas, unless -c sets them. If the join fails, fix the cause and repeat the command to resume.
+    that follow the last node's ports. With --directory the node gets the other brokers' topic and group defaults, such
+    as min.insync.replicas, unless -c sets them. If the join fails, fix the cause and repeat the command to resume.
 
     \b
     Examples:
@@ -165,7 +165,7 @@ def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
         member = new_member(layout, node_id=wanted, votes=asked.voter)
     if asked.voter and not member.votes:
         raise UsageError(
-            f"node {member.node_id} was added as an observer of the quorum, without a vote",
+            f"--voter cannot be used: an earlier join added node {member.node_id} as a quorum observer, without a vote",
             f"leave out --voter, or remove the node with `logctl node decommission {member.node_id}` and join again",
         )
     layout = layout.with_member(member)
@@ -218,7 +218,7 @@ def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Sess
     wanted = {**_roles(asked.voter, welcome.listener), **here, **inherited, **known, **flags, **fixed, **given}
     if asked.voter and "controller" not in wanted["process.roles"]:
         raise UsageError(
-            f"{config} configures a node that is not a voter",
+            f"--voter cannot be used: the existing file {config} configures the node without the controller role",
             "leave out --voter, or rename that file so that this command writes a new configuration",
         )
     entries = [ConfigFileEntry(name, text, _PLACE) for name, text in wanted.items()]
@@ -246,8 +246,8 @@ def _inherited(session: Session, given: Mapping[str, str]) -> dict[str, str]:
     inherited = inherited_settings(settings, given)
     if not inherited.get(URL_SETTING, "file:").startswith("file:") and given.keys().isdisjoint(SECRET_SETTINGS):
         warn(
-            "brokers do not reveal their credentials for tiered storage; unless this machine has its own, give them "
-            "with -c: docs/tiered-storage.md"
+            "the new node cannot copy the other brokers' credentials for tiered storage; unless this machine has its "
+            "own credentials, give the credentials with -c: docs/tiered-storage.md"
         )
     return inherited
 
@@ -353,7 +353,7 @@ def _arrive(session: Session, one: NodeStart, voter: bool) -> None:
     from logctl.client.deadline import Deadline
 
     wait_until_in(session.cluster, one.node_id, Deadline(session.timeout_s))
-    note(f"node {one.node_id} is in the cluster and has caught up")
+    note(f"node {one.node_id} is in the cluster and has caught up with the metadata log")
     if voter:
         heard = tuple(_controller_listeners(one))
         own = local_nodes.read_properties(one.log_dir / "meta.properties").get("directory.id")

@@ -61,7 +61,8 @@ Translate = Annotated[
     bool,
     typer.Option(
         "--translate",
-        help="With --engine apache: the --config file is that of a logctl node; adapt its settings to Apache Kafka.",
+        help="With --engine apache: convert the settings of a --config file written for a logctl node to Apache "
+        "Kafka's settings.",
     ),
 ]
 InitialControllers = Annotated[
@@ -69,7 +70,7 @@ InitialControllers = Annotated[
     typer.Option(
         "--initial-controllers",
         metavar="ID@HOST:PORT:DIRECTORY,...",
-        help="Initial voters of the metadata quorum; DIRECTORY is a directory.id that you choose.",
+        help="Initial voters of the metadata quorum; DIRECTORY is the directory.id that you choose for the voter.",
     ),
 ]
 
@@ -225,7 +226,7 @@ def format_(
         typer.Option(
             "--user",
             metavar="NAME=SECRET",
-            help="Initial user of a new cluster; SECRET is env:VARIABLE, file:PATH, or 'prompt:' to be asked.",
+            help="Initial user of a new cluster; SECRET is the password's source: env:VAR, file:PATH or 'prompt:'.",
         ),
     ] = None,
     joining: Annotated[bool, typer.Option("--no-initial-controllers", hidden=True)] = False,
@@ -318,7 +319,7 @@ class LocalNodeItem(TypedDict):
     started_ms: Annotated[int, "start time of the node, ms since 1970; 0 when unknown"]
     metrics_address: Annotated[str | None, "host:port of the node's metrics endpoint"]
     diary: Annotated[str | None, "path of the node's log file"]
-    engine: Annotated[str, "logctl or apache"]
+    engine: Annotated[str, "the broker engine that runs the node: logctl or apache"]
     metadata_end: Annotated[int | None, "end offset of the node's metadata log"]
     memory_bytes: Annotated[int | None, "memory used by the node's process"]
     reason: Annotated[str | None, "why the node stopped, if its log has the reason"]

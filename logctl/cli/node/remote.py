@@ -272,7 +272,7 @@ def logs_command(
     at_once: AtOnce = _AT_ONCE,
     connect_timeout: ConnectTimeout = "10s",
 ) -> int:
-    """Show the logs of local nodes, or over SSH those of the machines that the context (saved connection) lists.
+    """Show the logs of local nodes, or over SSH those of the machines that the context lists.
 
     A machine's log is the systemd journal, or the log file set in the context's inventory. Without a context, the
     nodes of the default data folder are shown. With several nodes each line starts with the node's name.
@@ -294,7 +294,7 @@ def logs_command(
         names = select(remote.hosts, nodes or [])
         if follow and len(names) > at_once:
             hint = f"name fewer nodes, or add --at-once {len(names)}"
-            raise UsageError(f"cannot follow {len(names)} logs with --at-once {at_once}", hint)
+            raise UsageError(f"cannot follow the logs of {len(names)} nodes: --at-once allows only {at_once}", hint)
         return _show_logs(remote.read_log(names, lines=lines, since_s=since_s, follow=follow), names, follow)
 
 

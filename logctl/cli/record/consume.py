@@ -86,14 +86,20 @@ Idle = Annotated[
     str | None,
     typer.Option("--idle", metavar="DURATION", help="Wait for new records, and stop when none arrives for this long."),
 ]
+Follow = Annotated[
+    bool,
+    typer.Option("-f", "--follow", help="Do not stop at the end of the topic: wait for new records and partitions."),
+]
 KeyPattern = Annotated[
     str | None,
-    typer.Option("--key", metavar="PATTERN", help="Only records whose key matches this shell pattern: 'order-*'."),
+    typer.Option(
+        "--key", metavar="PATTERN", help="Read only records whose key matches this shell pattern, such as 'order-*'."
+    ),
 ]
 KeyRegex = Annotated[
     str | None,
     typer.Option(
-        "--key-regex", metavar="REGEX", help="Only records whose key contains a match of this regular expression."
+        "--key-regex", metavar="REGEX", help="Read only records whose key contains a match of this regular expression."
     ),
 ]
 Grep = Annotated[
@@ -102,13 +108,16 @@ Grep = Annotated[
         "--grep",
         "--value-regex",
         metavar="REGEX",
-        help="Only records whose value contains a match of this regular expression.",
+        help="Read only records whose value contains a match of this regular expression.",
     ),
 ]
 WithHeaders = Annotated[
     list[str] | None,
     typer.Option(
-        "-H", "--header", metavar="NAME[=PATTERN]", help="Only records with a matching header. May be repeated."
+        "-H",
+        "--header",
+        metavar="NAME[=PATTERN]",
+        help="Read only records with this header, whose value must match PATTERN if given. May be repeated.",
     ),
 ]
 SearchText = Annotated[
@@ -116,8 +125,8 @@ SearchText = Annotated[
     typer.Option(
         "--search",
         metavar="EXPRESSION",
-        help="Only records that match every term, for example text, a JSON field and a negated key pattern: "
-        "'refund $.total>100 !key=test-*'.",
+        help="Read only records that match every search term. Example: 'refund $.total>100 !key=test-*' finds records "
+        "that contain the text refund, have a JSON field total above 100, and have no key that starts with test-.",
     ),
 ]
 Offsets = Annotated[
@@ -125,7 +134,7 @@ Offsets = Annotated[
     typer.Option(
         "--offsets",
         metavar="PARTITION:FIRST-END,...",
-        help="Read these partitions, each from the offset FIRST to before the offset END: 0:100-200,3:0-50.",
+        help="Read only these offset ranges; FIRST is included, END is not. Example: 0:100-200,3:0-50.",
     ),
 ]
 Decode = Annotated[
@@ -148,7 +157,7 @@ def consume_command(
     at_most: AtMost = None,
     group: ForGroup = None,
     include: Include = None,
-    follow: Annotated[bool, typer.Option("-f", "--follow", help="Wait for new records and partitions.")] = False,
+    follow: Follow = False,
     idle: Idle = None,
     timeout_ms: Annotated[int | None, typer.Option("--timeout-ms", hidden=True)] = None,
     from_beginning: Annotated[bool, typer.Option("--from-beginning", hidden=True)] = False,
@@ -157,7 +166,7 @@ def consume_command(
     grep: Grep = None,
     headers: WithHeaders = None,
     search: SearchText = None,
-    tombstones: Annotated[bool, typer.Option("--tombstones", help="Only records whose value is null.")] = False,
+    tombstones: Annotated[bool, typer.Option("--tombstones", help="Read only records whose value is null.")] = False,
     invert: Annotated[bool, typer.Option("--invert", help="Invert the record filters, as grep -v does.")] = False,
     count: Annotated[bool, typer.Option("-c", "--count", help="Print only the number of matching records.")] = False,
     form: RecordOutput = RecordForm.VALUE,
@@ -178,7 +187,7 @@ def consume_command(
     Exits with 4 if a record could not be decoded. Replaces kafka-console-consumer.
 
     \b
-    Examples, the second with commits:
+    Examples (--group commits offsets):
       logctl record consume orders --from -10 -o json
       logctl record consume orders --group billing
     """
@@ -254,7 +263,7 @@ def _options(
     from logctl.client.positions import END, parse_position
 
     if at_most is not None and at_most < 0:
-        raise UsageError(f"-n {at_most}: must be 0 or more")
+        raise UsageError(f"-n {at_most}: the number of records must be 0 or more")
     start, stop = span
     if follow and stop is not None:
         raise UsageError("--follow cannot be combined with --to")

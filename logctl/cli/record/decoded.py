@@ -86,7 +86,7 @@ class RecordDecoding:
     def finish(self) -> None:
         """Raises PartialFailure if a record could not be decoded."""
         if self._failures:
-            hint = "with -o json, such keys and values are printed as base64, which `record produce --json` reads"
+            hint = "-o json prints undecodable keys and values as base64, which `record produce --json` reads"
             raise PartialFailure(f"{counted(self._failures, 'record')} could not be decoded", [], hint)
 
 

@@ -65,8 +65,8 @@ Start = Annotated[
         "--from",
         "--offset",
         metavar="POSITION",
-        help="Start position: beginning, end, an offset, -N for the last N records, or a time: ISO 8601, '10m ago' or "
-        "@milliseconds.",
+        help="Start position: beginning, end, an offset, -N for the last N records of each partition, or a time: "
+        "ISO 8601, '10m ago' or @MS (ms since 1970).",
     ),
 ]
 Stop = Annotated[

@@ -39,11 +39,11 @@ RecordCount = Annotated[
         "-n",
         "--num-records",
         "--messages",
-        help="Number of records. Default: 100,000, or unlimited with --duration.",
+        help="Number of records to produce or consume. Default: 100,000, or unlimited with --duration.",
     ),
 ]
 ReplicationFactor = Annotated[
-    int | None, typer.Option("--replication-factor", help="Replication factor of the temporary topic.")
+    int | None, typer.Option("--replication-factor", help="Replication factor of the temporary test topic.")
 ]
 
 
@@ -54,7 +54,7 @@ class Mode(str, Enum):  # noqa: UP042 - Typer shows the values of a str enum as 
 
 
 class MeasuredPhase(TypedDict):
-    name: Annotated[str, "produce or consume"]
+    name: Annotated[str, "the measured phase: produce or consume"]
     topic: str
     records: Annotated[int, "number of records acknowledged or consumed"]
     size_bytes: Annotated[int, "total size of the records' keys and values"]
@@ -126,7 +126,9 @@ def perf_command(
     batch_size: Annotated[
         int, typer.Option("--batch-size", help="Size in bytes at which a record batch is sent.")
     ] = 131_072,
-    partitions: Annotated[int, typer.Option("--partitions", help="Number of partitions of the temporary topic.")] = 1,
+    partitions: Annotated[
+        int, typer.Option("--partitions", help="Number of partitions of the temporary test topic.")
+    ] = 1,
     replication_factor: ReplicationFactor = None,
     keep: Annotated[bool, typer.Option("--keep", help="Keep the temporary topic after the measurement.")] = False,
     yes: Yes = False,
@@ -214,7 +216,7 @@ def _confirm(session: Session, topic: str, load: Load, yes: bool) -> None:
     count = "records" if load.records is None else f"{count_text(load.records)} records"
     what = f"write {count} of {count_text(load.size_bytes)} bytes into topic {topic}"
     session.cluster.refresh(session.deadline)
-    step = Step("record.perf", f"{what}, where every consumer of the topic sees them", {}, Risk.DISRUPTIVE)
+    step = Step("record.perf", f"{what}, where its consumers will receive these test records", {}, Risk.DISRUPTIVE)
     plan = Plan(what, steps=(step,), cluster_id=session.cluster.cluster_id)
     confirm(ChangeRun(session, plan), yes=yes)
 

@@ -43,7 +43,9 @@ KeySeparator = Annotated[
 ]
 AsNew = Annotated[
     bool,
-    typer.Option("--as-new", help="With --json: ignore each record's partition and timestamp, as for a new record."),
+    typer.Option(
+        "--as-new", help="With --json: ignore the partition and timestamp in each input record, and assign new ones."
+    ),
 ]
 TransactionalId = Annotated[
     str | None,
@@ -70,7 +72,7 @@ Headers = Annotated[
 ]
 Timestamp = Annotated[
     str | None,
-    typer.Option("--timestamp", metavar="TIME", help="Timestamp of every record: ISO 8601 or @milliseconds."),
+    typer.Option("--timestamp", metavar="TIME", help="Timestamp of every record: ISO 8601, or @MS (ms since 1970)."),
 ]
 Tombstones = Annotated[
     bool, typer.Option("--tombstones", help="Write each line as a key with a null value: a tombstone for that key.")
@@ -184,7 +186,8 @@ def _source(
     encoded = [flags.part for flags in schemas if flags.is_given]
     has_keys = shape.json_lines or shape.reader or plain.tombstones or (plain.separator, plain.key) != (None, None)
     if "key" in encoded and not has_keys:
-        raise UsageError("the records have no keys to encode", "add --key-separator, --key, --tombstones or --json")
+        hint = "add --key-separator, --key, --tombstones or --json"
+        raise UsageError("a schema for keys was requested, but the input records have no keys", hint)
     lines = _line_format(*plain)
     # Lines without keys that a schema encodes are JSON text, and may begin with a byte order mark.
     is_document = shape.json_lines or plain.tombstones or ("value" in encoded and plain.separator is None)
@@ -216,7 +219,7 @@ def _transaction_timeout_ms(name: str | None, timeout: str | None, acks: Acks, i
     """Raises UsageError for options that conflict with a transaction, or that need one."""
     if name is not None and (acks.number != -1 or not idempotent):
         option = f"--acks {acks.value}" if idempotent else "--no-idempotent"
-        hint = "a transaction needs acknowledgements from all replicas, and idempotence"
+        hint = "a transaction needs acknowledgements from all in-sync replicas, and idempotence"
         raise UsageError(f"--transactional-id cannot be combined with {option}", hint)
     if timeout is None:
         return None
@@ -234,7 +237,7 @@ def _check_shape(shapes: set[str], plain: set[str]) -> None:
     """At most one way to read the input, and only what goes with it. Raises UsageError."""
     if "--json" in shapes and (plain or len(shapes) > 1):
         others = sorted((shapes | plain) - {"--json"})
-        raise UsageError(f"--json describes whole records and cannot be combined with {', '.join(others)}")
+        raise UsageError(f"--json reads whole records from the input and cannot be combined with {', '.join(others)}")
     if len(shapes) > 1:
         first, second, *_ = sorted(shapes)
         raise UsageError(f"{first} selects the format of the input and cannot be combined with {second}")

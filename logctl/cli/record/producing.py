@@ -164,7 +164,9 @@ def _summary(topic: str, tally: Tally, acks: int) -> str:
 
 def offsets_text(tally: Tally) -> str:
     """The offsets written; empty for more than a few partitions."""
-    ranges = [f"partition {number}: {first} to {last}" for number, (first, last) in sorted(tally.offsets.items())]
+    ranges = [
+        f"partition {number}: offsets {first} to {last}" for number, (first, last) in sorted(tally.offsets.items())
+    ]
     return f"({'; '.join(ranges)})" if 0 < len(ranges) <= 4 else ""
 
 

@@ -27,22 +27,30 @@ def _option(flag: str, metavar: str, text: str) -> Any:
 Encode = Annotated[
     bool, typer.Option("--encode", help="Encode values, given as JSON, with the latest schema of subject TOPIC-value.")
 ]
-Subject = Annotated[str | None, _option("--subject", "SUBJECT", "Encode values with a schema of this subject.")]
-Version = Annotated[int | None, _option("--schema-version", "N", "Encode values with this version of the subject.")]
+Subject = Annotated[
+    str | None, _option("--subject", "SUBJECT", "Encode values with a schema of this registry subject.")
+]
+Version = Annotated[
+    int | None, _option("--schema-version", "N", "Encode values with this schema version of the subject.")
+]
 SchemaId = Annotated[int | None, _option("--schema-id", "ID", "Encode values with the schema that has this id.")]
 Message = Annotated[
-    str | None, _option("--message", "NAME", "Encode values as this Protobuf message. Default: the schema's first.")
+    str | None,
+    _option("--message", "NAME", "Encode values as this Protobuf message. Default: the schema's first message."),
 ]
 EncodeKey = Annotated[
     bool, typer.Option("--encode-key", help="Encode keys, given as JSON, with the latest schema of subject TOPIC-key.")
 ]
-KeySubject = Annotated[str | None, _option("--key-subject", "SUBJECT", "Encode keys with a schema of this subject.")]
+KeySubject = Annotated[
+    str | None, _option("--key-subject", "SUBJECT", "Encode keys with a schema of this registry subject.")
+]
 KeyVersion = Annotated[
-    int | None, _option("--key-schema-version", "N", "Encode keys with this version of the subject.")
+    int | None, _option("--key-schema-version", "N", "Encode keys with this schema version of the subject.")
 ]
 KeySchemaId = Annotated[int | None, _option("--key-schema-id", "ID", "Encode keys with the schema that has this id.")]
 KeyMessage = Annotated[
-    str | None, _option("--key-message", "NAME", "Encode keys as this Protobuf message. Default: the schema's first.")
+    str | None,
+    _option("--key-message", "NAME", "Encode keys as this Protobuf message. Default: the schema's first message."),
 ]
 
 

@@ -25,6 +25,7 @@ from logctl.errors import DeadlineExceeded, LogctlError
 
 DEFAULT_TIMEOUT_MS: Final = 900_000
 """The default of transaction.max.timeout.ms."""
+_INTERRUPTED: Final = "interrupted: it is unknown whether the transaction was committed"
 _MAX_TIMEOUT: Final = "transaction.max.timeout.ms"
 
 
@@ -111,8 +112,8 @@ def _abort(transaction: TransactionalProducer, topic: str) -> None:
         reason = error.message if isinstance(error, LogctlError) else "interrupted"
         output.note(f"no record was committed in {topic}")
         output.warn(
-            f"the abort was not confirmed ({reason}); read_committed consumers of {topic} may wait until the "
-            f"transaction times out, or until you run `{_command('txn terminate', transaction.transactional_id)}`"
+            f"the transaction's abort was not confirmed ({reason}); read_committed consumers of {topic} may wait until "
+            f"the transaction times out, or until you run `{_command('txn terminate', transaction.transactional_id)}`"
         )
         return
     output.note(f"the transaction was aborted: no record was committed in {topic}")
@@ -130,7 +131,7 @@ def _for_the_shell(error: BaseException) -> BaseException:
 
 
 def _unknown(transaction: TransactionalProducer, topic: str, tally: Tally, error: BaseException) -> CommitUnknown:
-    message = error.message if isinstance(error, CommitUnknown) else "interrupted: the commit's outcome is unknown"
+    message = error.message if isinstance(error, CommitUnknown) else _INTERRUPTED
     hint = (
         f"before you write the input again, run `{_command('txn describe', transaction.transactional_id)}`: "
         "PrepareCommit or CompleteCommit means that all records are committed, CompleteAbort that none is, and Ongoing "

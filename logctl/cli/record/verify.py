@@ -44,13 +44,13 @@ class VerifiedPartition(TypedDict):
     batches: int
     records: Annotated[int, "number of records, excluding control records"]
     size_bytes: int
-    compression: Annotated[dict[str, int], "batches by codec"]
+    compression: Annotated[dict[str, int], "number of record batches per compression codec"]
     producers: Annotated[int, "number of idempotent and transactional producers seen"]
-    committed: Annotated[int, "transactions whose commit marker was read"]
-    aborted: Annotated[int, "transactions whose abort marker was read"]
-    open: Annotated[int, "transactions without a commit or abort marker in the range read"]
+    committed: Annotated[int, "number of transactions whose commit marker was read"]
+    aborted: Annotated[int, "number of transactions whose abort marker was read"]
+    open: Annotated[int, "number of transactions without a commit or abort marker in the range read"]
     missing: Annotated[int, "number of offsets without a record: removed by compaction, or lost if a gap is reported"]
-    out_of_order: Annotated[int, "records with an earlier timestamp than a preceding record; not an error"]
+    out_of_order: Annotated[int, "number of records with an earlier timestamp than a preceding record; not an error"]
     wrong: Annotated[int, "number of findings that are errors"]
     findings: Annotated[list[FoundFinding], "the partition's first 100 findings"]
 
@@ -60,8 +60,8 @@ class SentValues(TypedDict):
     stored: Annotated[int, "number of sent values that are stored exactly as often as they were sent"]
     lost: int
     duplicated: int
-    reordered: Annotated[int, "records stored in another order than in the --sent file"]
-    strangers: Annotated[int, "records whose value is not in the --sent file"]
+    reordered: Annotated[int, "number of records stored in another order than in the --sent file"]
+    strangers: Annotated[int, "number of records whose value is not in the --sent file"]
     lost_lines: Annotated[list[int], "line numbers in the --sent file of the first ten lost values"]
     duplicated_lines: Annotated[list[int], "line numbers in the --sent file of the first ten duplicated values"]
 
@@ -141,8 +141,8 @@ def verify_command(
     _tell(checks, result)
     items = [_item(place, check, starts[place][0]) for place, check in checks.items()]
     wrong = any(item["wrong"] for item in items) or (result is not None and result.wrong)
-    told = None if result is None else result._asdict()
-    view = VERIFIED.view(items, cluster_id=session.cluster.cluster_id, sent=told)
+    sent_values = None if result is None else result._asdict()
+    view = VERIFIED.view(items, cluster_id=session.cluster.cluster_id, sent=sent_values)
     return view._replace(code=Exit.REFUSED if wrong else Exit.DONE)
 
 
@@ -237,20 +237,20 @@ def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | 
             output.note(said if finding.wrong else f"note: {said}")
         more = sum(check.problems.values()) - len(check.findings)
         if more:
-            output.note(f"{topic}-{number}: and {count_text(more)} more findings")
+            output.note(f"{topic}-{number}: {count_text(more)} more findings are not shown")
     if result is None:
         return
     counts: tuple[tuple[int, str, list[int]], ...] = (
         (result.lost, "lost", result.lost_lines),
         (result.duplicated, "duplicated", result.duplicated_lines),
         (result.reordered, "out of order", []),
-        (result.strangers, "not in the file", []),
+        (result.strangers, "not in the --sent file", []),
     )
-    told = [f"{count_text(result.stored)} of {count_text(result.sent)} values stored as sent"]
+    parts = [f"{count_text(result.stored)} of {count_text(result.sent)} values in the --sent file stored as sent"]
     for count, what, lines in counts:
         where = f" (lines {', '.join(map(str, lines))}{', ...' if count > len(lines) else ''})" if lines else ""
-        told += [f"{count_text(count)} {what}{where}"] if count else []
-    output.note("; ".join(told))
+        parts += [f"{count_text(count)} {what}{where}"] if count else []
+    output.note("; ".join(parts))
 
 
 def _item(place: TopicPartition, check: PartitionCheck, start: int) -> VerifiedPartition:

@@ -89,7 +89,7 @@ def _wait_until_ready(started: Detached, timeout_s: float, early_output: IO[byte
                 elif 0 < len(last_error) < _STACK_TRACE_LINES:
                     last_error.append(entry["message"])
     except DeadlineExceeded:
-        details = f"; it was {cause}" if cause else ""
+        details = f"; its last status: {cause}" if cause else ""
         if failure := failure_line("\n".join(last_error)):
             details += f"; the last error in its log: {failure}"
         raise DeadlineExceeded(
@@ -125,6 +125,6 @@ def stop_services(chosen: Sequence[LocalService], timeout_s: float, *, force: bo
             services.wait_for_service_end(service, timeout_s)
             note(f"service {service.name} (process {service.pid}) stopped in {time.monotonic() - begun_s:.1f} s")
         else:
-            end = "had died" if service.state == "died" else "had failed to start"
+            end = "had already ended unexpectedly" if service.state == "died" else "had failed to start"
             note(f"service {service.name} {end}; `logctl service logs {service.name}` shows its log")
         services.forget_service(service)

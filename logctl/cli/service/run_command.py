@@ -39,7 +39,9 @@ Host = Annotated[
 Port = Annotated[
     int, typer.Option("--port", metavar="PORT", min=0, max=65535, help="Port to listen on; 0 picks a free port.")
 ]
-Insecure = Annotated[bool, typer.Option("--insecure", help="Allow listening beyond loopback without TLS and a login.")]
+Insecure = Annotated[
+    bool, typer.Option("--insecure", help="Allow listening on a non-loopback address without TLS and a login.")
+]
 
 _Name = Annotated[
     str | None,
@@ -74,7 +76,7 @@ _MetricsHost = Annotated[
     typer.Option(
         "--metrics-host",
         metavar="ADDRESS",
-        help="Address on which --metrics-port listens, without TLS or a login. Default: 127.0.0.1.",
+        help="Listen address of the metrics endpoint (--metrics-port), which has no TLS or login. Default: 127.0.0.1.",
     ),
 ]
 _METRICS_FLAGS: Final[Flags] = {"metrics_port": (_MetricsPort, None), "metrics_host": (_MetricsHost, None)}
@@ -192,7 +194,7 @@ def _metrics_address(common: dict[str, Any]) -> tuple[str, int] | None:
     if not re.fullmatch(r"[\w.-]+|[\w.%]*:[\w.%]*:[\w:.%]*", address := host.strip("[]"), re.ASCII):
         raise UsageError(
             f"--metrics-host {host!r} is not a host name or an IP address",
-            "write it like 127.0.0.1, without a port; 0.0.0.0 listens on all addresses",
+            "give an address such as 127.0.0.1, without a port; 0.0.0.0 listens on all addresses",
         )
     return address, port
 

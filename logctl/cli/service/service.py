@@ -31,19 +31,25 @@ def register(app: typer.Typer) -> None:
 
 class ListedService(TypedDict):
     name: str
-    kind: Annotated[str, "the noun whose `run` command started the service, such as registry or connect"]
-    state: Annotated[str, "starting, running, stopping, died (ended unasked), or failed (`up` could not start it)"]
+    kind: Annotated[str, "the kind of service, such as registry or connect"]
+    state: Annotated[
+        str,
+        "state of the service: starting, running, stopping, died (ended unexpectedly), or failed (`logctl up` could "
+        "not start the service)",
+    ]
     pid: Annotated[int | None, "process id; null if the service does not run"]
-    url: Annotated[str | None, "where the service listens; null before it is ready"]
-    cluster_id: Annotated[str | None, "null until the cluster has answered"]
+    url: Annotated[str | None, "the URL at which the service listens; null until the service is ready"]
+    cluster_id: Annotated[str | None, "id of the service's cluster; null until the cluster has answered"]
     bootstrap: Annotated[str, "bootstrap addresses of the cluster"]
     context: Annotated[str | None, "the context that the service was started with"]
     data: Annotated[str | None, "the data folder whose `logctl up` started the service"]
-    started_ms: Annotated[int | None, "start of the process, ms since 1970"]
+    started_ms: Annotated[int | None, "start time of the service's process, ms since 1970"]
     log: Annotated[str, "path of the log file"]
-    problem: Annotated[str | None, "why the service failed to start, restarts, or is about to lose its state"]
-    advice: Annotated[str | None, "what to do about the problem"]
-    metrics_url: Annotated[str | None, "the URL for Prometheus; null for a service without metrics"]
+    problem: Annotated[str | None, "the service's current problem, such as why it failed to start or is restarting"]
+    advice: Annotated[str | None, "what to do about the service's problem"]
+    metrics_url: Annotated[
+        str | None, "the URL of the service's metrics for Prometheus; null for a service without metrics"
+    ]
 
 
 LISTED: Final = Listing(
@@ -97,7 +103,9 @@ def logs_command(
     since: Annotated[
         str | None, typer.Option("--since", metavar="DURATION", help="Show only log lines of the last DURATION.")
     ] = None,
-    lines: Annotated[int, typer.Option("-n", "--lines", metavar="N", min=0, help="Show the last N lines.")] = 100,
+    lines: Annotated[
+        int, typer.Option("-n", "--lines", metavar="N", min=0, help="Show the last N lines of the log.")
+    ] = 100,
 ) -> None:
     """Show the log of a service of this machine.
 
@@ -121,7 +129,9 @@ def logs_command(
 
 
 def stop_command(
-    names: Annotated[list[str] | None, typer.Argument(metavar="[SERVICE]...", help="Names of services.")] = None,
+    names: Annotated[
+        list[str] | None, typer.Argument(metavar="[SERVICE]...", help="Names of the services to stop.")
+    ] = None,
     every: Annotated[bool, typer.Option("--all", help="Stop all of this user's services on this machine.")] = False,
     force: Annotated[
         bool, typer.Option("--force", help="Kill the services at once, with SIGKILL.")
@@ -130,7 +140,7 @@ def stop_command(
         str, typer.Option(metavar="DURATION", help="How long to wait for each service to stop.")
     ] = "60s",
 ) -> None:
-    """Stop services of this machine in order, and wait for their end.
+    """Stop services of this machine gracefully, and wait until they have exited.
 
     \b
     Examples:
@@ -155,4 +165,5 @@ def stop_command(
 
 def _unknown(name: str) -> OperationFailed:
     known = ", ".join(service.name for service in services.all_services())
-    return OperationFailed(f"there is no service {name}", f"the services are: {known}" if known else "no service runs")
+    hint = f"the services are: {known}" if known else "no service is running on this machine"
+    return OperationFailed(f"there is no service {name}", hint)

@@ -341,7 +341,8 @@ def target_of(common: dict[str, Any], data: Path | str | None = None) -> Cluster
 
         bootstrap = ",".join(addresses_in(Path(data).absolute()))
         if not bootstrap:
-            raise UsageError(f"no broker runs in {data}", "start a node with `logctl up`, or name a cluster with -b")
+            hint = "start a node with `logctl up`, or name a cluster with -b"
+            raise UsageError(f"no broker runs in the data folder {data}", hint)
     return ClusterTarget(
         bootstrap,
         common["context"],

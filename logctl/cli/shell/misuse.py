@@ -10,9 +10,9 @@ from logctl.errors import UsageError
 
 _BROKERS: Final = "--bootstrap-server HOST:PORT"
 _REPLACED: Final = {
-    "--zookeeper": f"name brokers: {_BROKERS}",
-    "--broker-list": f"name brokers: {_BROKERS}",
-    "--bootstrap-controller": f"{_BROKERS}: brokers forward requests to the controller",
+    "--zookeeper": f"use {_BROKERS} instead",
+    "--broker-list": f"use {_BROKERS} instead",
+    "--bootstrap-controller": f"use {_BROKERS} instead: brokers forward requests to the controller",
 }
 """Options of Apache's tools that many scripts still have -> what to write instead."""
 _UNKNOWN: Final = re.compile(r"(No such command '(.*?)'\.)")

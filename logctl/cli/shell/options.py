@@ -27,7 +27,9 @@ ContextName = Annotated[
 MirrorTarget = Annotated[
     str | None,
     typer.Option(
-        "--to", metavar="CLUSTER", help="The mirror's target cluster: a context, or HOST:PORT,... Replaces -C and -b."
+        "--to",
+        metavar="CLUSTER",
+        help="The mirror's target cluster: a context, or HOST:PORT,... Use instead of -C or -b.",
     ),
 ]
 CommandConfig = Annotated[
@@ -104,8 +106,8 @@ Confirm = Annotated[
     typer.Option(
         "--confirm",
         metavar="NAME",
-        help="Confirm a change by naming the resource to change (or the context, if several resources change). In a "
-        "context with `--guard type-name`, risky changes need --confirm instead of -y.",
+        help="Confirm a change by naming the resource to change (or the context, if several resources change). Risky "
+        "changes need --confirm instead of -y if the context was saved with `--guard type-name`.",
     ),
 ]
 Columns = Annotated[
@@ -124,7 +126,9 @@ Watch = Annotated[
 ]
 PlanFile = Annotated[
     str | None,
-    typer.Option("--plan", metavar="FILE", help="Carry out a plan that --dry-run -o json wrote; '-' reads stdin."),
+    typer.Option(
+        "--plan", metavar="FILE", help="Carry out a plan saved from the output of `--dry-run -o json`; '-' reads stdin."
+    ),
 ]
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Show the planned changes without making them.")]
 ExitCode = Annotated[bool, typer.Option("--exit-code", help="With --dry-run: exit with code 3 if changes are planned.")]

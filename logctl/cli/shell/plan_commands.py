@@ -123,4 +123,4 @@ def refuse_other_plan(plan: Plan, command: str, path: str) -> None:
         return  # an action that does not exist is refused later, with its place in the file
     fitting = next((other for other, actions in ACTIONS.items() if needed.issubset(actions.split())), None)
     hint = f"run the plan with `logctl {fitting} --plan {shlex.quote(path)}`" if fitting else ""
-    raise UsageError(f"{path} is not a plan for `logctl {words}`: it would {plan.steps[0].sentence}", hint)
+    raise UsageError(f"{path} is not a plan for `logctl {words}`: the plan would {plan.steps[0].sentence}", hint)

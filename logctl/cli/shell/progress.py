@@ -86,7 +86,7 @@ class Account:
             self.failed[event.resource] = event.error
         elif isinstance(event, Waiting):
             self._pulse.doing = (
-                f"waiting until the cluster shows the change: {event.total - event.unseen} of {event.total}"
+                f"waiting until the cluster shows the changes: {event.total - event.unseen} of {event.total} verified"
             )
         elif isinstance(event, Verified):
             self.seen.append(event)
@@ -107,8 +107,8 @@ class Account:
         output.note(f"interrupted: {len(done)} of {counted(len(self.plan.changes), 'change')} done and verified")
         if self._under_way is not None:
             output.note(f"the cluster continues the requested work: {progress_text(self._under_way)}")
-        _list("accepted, but not verified yet", sent)
-        _list("not done, or not answered yet", rest)
+        _list("change accepted, but not verified yet", sent)
+        _list("change not made, or its request not answered yet", rest)
         if self.plan_id is not None:
             output.note(f"hint: {self.how_to_go_on()}")
 

@@ -47,7 +47,7 @@ class PrivateHistory(History):
             self._give_up(f"{self._path}: {reason(error)}")
 
     def _give_up(self, cause: str) -> None:
-        warn(f"the history of the prompt is not saved: {cause}")
+        warn(f"the statement history of the SQL prompt is not saved: {cause}")
         self._path = None
 
 

@@ -23,7 +23,7 @@ from logctl.sql.ksql.script import is_complete
 
 _EXIT_WORDS: Final = ("exit", "quit", "\\q")
 _HELP_WORDS: Final = ("help", "?", "\\?")
-_GREETING: Final = "End a statement with ';'. Tab completes, `help` shows examples, and Ctrl-D leaves."
+_GREETING: Final = "End a statement with ';'. Tab completes, `help` shows examples, and Ctrl-D exits."
 _HELP: Final = """\
 SHOW TOPICS;  SHOW STREAMS;  SHOW TABLES;  SHOW QUERIES;
 DESCRIBE orders;                                        the columns of a topic, stream or table
@@ -34,7 +34,7 @@ SELECT * FROM sales EMIT CHANGES;                       new records, until Ctrl-
 CREATE TABLE totals AS SELECT customer, SUM(amount) AS total FROM sales GROUP BY customer;
 
 Ctrl-C stops a statement or clears the input. Up and Ctrl-R recall earlier statements.
-A statement that begins with a blank is not saved in the history."""
+A statement that begins with a space is not saved in the history."""
 
 
 class SqlCompleter(Completer):

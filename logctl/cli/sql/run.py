@@ -41,7 +41,7 @@ _IdleAfter = Annotated[
     typer.Option(
         "--idle-after",
         metavar="DURATION",
-        help="Time without new records, such as 30s, after which time windows close without waiting for a partition.",
+        help="Time without new records, such as 30s, after which an idle partition no longer keeps time windows open.",
     ),
 ]
 
@@ -56,8 +56,8 @@ def run_command(
 ) -> ServiceMain:
     """Run the cluster's continuous queries, and write their results exactly once.
 
-    The service follows the queries that `logctl sql` defines. Of several instances one is elected to run them, and
-    the others stand by.
+    The queries are defined with `logctl sql`, and the service picks up changes to them. If several instances of the
+    service run, one instance is elected to run the queries, and the others stand by.
 
     \b
     Examples:
@@ -98,7 +98,7 @@ def _refuse_masks(call: ServiceCall) -> None:
 
     if record_settings(call.target, call.approach).masks:
         raise Declined(
-            "masking rules are in force, and the SQL service copies records without masks",
+            "masking rules apply to this cluster, but the SQL service copies records unmasked",
             "run the service with a context that has no masking rules",
         )
 

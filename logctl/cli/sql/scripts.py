@@ -31,7 +31,7 @@ class ScriptStatement(NamedTuple):
 def read_statements(argument: str | None, files: Sequence[str]) -> list[ScriptStatement]:
     """From the argument, the files, or else stdin. Raises UsageError."""
     if argument is not None and files:
-        raise UsageError("a statement cannot be combined with --file")
+        raise UsageError("an SQL statement as an argument cannot be combined with --file")
     if argument == "run":
         raise UsageError("the options of `logctl sql run` must come after `run`")
     if argument is not None and argument != STDIN:

@@ -32,23 +32,42 @@ def _option(flag: str, metavar: str, text: str) -> Any:
 
 
 _Statement = Annotated[
-    str | None, typer.Argument(metavar="[STATEMENT]", help="A statement, or several separated by semicolons.")
+    str | None,
+    typer.Argument(metavar="[STATEMENT]", help="An SQL statement, or several statements separated by semicolons."),
 ]
 _File = Annotated[
     list[str] | None,
     typer.Option("-f", "--file", metavar="FILE", help="Run the statements of this file; '-' is stdin. Repeatable."),
 ]
-_Strict = Annotated[bool, typer.Option("--strict", help="Fail at an unreadable record instead of counting it.")]
-_FromBeginning = Annotated[
-    bool, typer.Option("--from-beginning", help="Start a SELECT with EMIT at the earliest offset, not at the end.")
+_Strict = Annotated[
+    bool,
+    typer.Option(
+        "--strict",
+        help="Fail the query at a record that cannot be decoded. Default: such records are counted, and their fields "
+        "are NULL.",
+    ),
 ]
-_Engine = Annotated[SqlEngine, typer.Option("--engine", help="Engine that runs the queries.")]
+_FromBeginning = Annotated[
+    bool, typer.Option("--from-beginning", help="Start a SELECT ... EMIT at the earliest offset, not at the end.")
+]
+_Engine = Annotated[
+    SqlEngine, typer.Option("--engine", help="SQL engine that runs the queries: logctl's own, or Apache Flink.")
+]
 _Memory = Annotated[
-    str | None, _option("--memory", "SIZE", "DuckDB's memory limit; more goes to temporary files. Default: 256MiB.")
+    str | None,
+    _option(
+        "--memory",
+        "SIZE",
+        "DuckDB's memory limit for a query; data beyond the limit goes to temporary files. Default: 256MiB.",
+    ),
 ]
 _Masks = Annotated[
     list[str] | None,
-    _option("--mask", "RULE", "Replace a field by *** before SQL sees it: key, header:NAME or 'value:$.card'."),
+    _option(
+        "--mask",
+        "RULE",
+        "Replace this field of every record by *** before the query runs: key, header:NAME or 'value:$.card'.",
+    ),
 ]
 _AllowedFiles = Annotated[
     list[str] | None, _option("--allow-file", "FILE", "Let a SELECT read this CSV, JSON or Parquet file. Repeatable.")
@@ -75,13 +94,13 @@ def sql_command(
 ) -> int:
     """Query topics with SQL, and define streams, tables and continuous queries.
 
-    A SELECT without EMIT is a question in DuckDB's SQL: it reads the committed records of the topics in FROM, and needs
-    no declaration. Other statements have KSQL's syntax; `logctl sql run` runs the continuous queries. Without a
-    statement or file, statements are read from stdin, or from a prompt at a terminal. A script stops at its first
-    failure. Changes are confirmed and journalled as in other commands.
+    A SELECT without EMIT is a one-time query in DuckDB's SQL: it reads the committed records of the topics in FROM,
+    and needs no CREATE STREAM. Other statements have KSQL's syntax; `logctl sql run` runs the continuous queries.
+    Without a statement or file, statements are read from stdin, or from a prompt at a terminal. A script stops at its
+    first failure. Changes are confirmed, and recorded for `logctl audit`.
 
     \b
-    Examples, the last opens the prompt:
+    Examples (the last example opens the prompt):
       logctl sql "SELECT customer, sum(amount) FROM orders GROUP BY 1"
       logctl sql "SELECT * FROM latest(customers)" --parquet customers.parquet
       logctl sql -f views.sql

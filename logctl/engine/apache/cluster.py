@@ -156,7 +156,7 @@ class ApacheNodes:
                 made = node.data
             else:
                 _format_from(made, node)
-            self.log_event("start", f"{node.data} is formatted for cluster {self.layout.cluster_id}", node.node_id)
+            self.log_event("start", f"Formatted {node.data} for cluster {self.layout.cluster_id}", node.node_id)
 
     def _launch(self, member: ApacheMember, node: ApacheNode) -> None:
         log_dir = node.data
@@ -176,7 +176,7 @@ class ApacheNodes:
             engine="apache",
         )
         self._publish(member.node_id)
-        message = f"Node {member.node_id} of cluster {self.layout.cluster_id} starts, process {node.pid} "
+        message = f"Node {member.node_id} of cluster {self.layout.cluster_id} is starting as process {node.pid} "
         self.log_event(
             "start", message + f"(Apache Kafka {self.layout.version}, its log is {node.log})", member.node_id
         )
@@ -263,7 +263,7 @@ class ApacheNodes:
         try:
             stop(running, timeout_s, on_stopped, self._is_gone, lambda: is_repeated(stop_signal()))
         except KeyboardInterrupt:
-            self.log_event("stop", f"{stop_signal()}: ending at once", 0)
+            self.log_event("stop", f"{stop_signal()}: ending the nodes at once, without a clean shutdown", 0)
             self.end_at_once()
             return
         self.log_event("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s", 0)

@@ -34,7 +34,7 @@ from logctl.tier.store_url import parse_url
 
 _AIVEN: Final = "io.aiven.kafka.tieredstorage"
 _CHUNK_BYTES: Final = 4 << 20
-_OWN_JARS: Final = f"unpack Aiven's plugin, and set {PLUGIN_PATH}=DIR/*"
+_OWN_JARS: Final = f"unpack Aiven's tiered storage plugin into a folder DIR, and set {PLUGIN_PATH}=DIR/*"
 _LISTENER: Final = "remote.log.metadata.manager.listener.name"
 _TOPIC: Final = "rlmm.config.remote.log.metadata.topic"
 _CLIENT: Final = "rlmm.config.remote.log.metadata.common.client"
@@ -167,7 +167,7 @@ def tier_choice(
     if stored.topics:
         raise obstacle.refusal(stored.topics)
     if URL_SETTING in given:
-        raise UsageError(f"Apache Kafka cannot use this store for tiered storage: {obstacle.reason}", obstacle.remedy)
+        raise UsageError(f"Apache Kafka cannot use the configured remote storage: {obstacle.reason}", obstacle.remedy)
     return TierChoice(obstacle=obstacle)
 
 
@@ -177,8 +177,8 @@ def _plugin_settings(texts: Mapping[str, str], report: Callable[[str], None], ma
         return settings
     url = parse_url(own_url(texts))
     if not makes_folder and not Path(url.path).is_dir():
-        hint = "mount its volume, or move the folder back; create an empty folder only if no segment was uploaded yet"
-        raise UsageError(f"the store's folder {url.path} does not exist", hint)
+        hint = "mount the folder's volume or move the folder back; create an empty folder only if nothing was uploaded"
+        raise UsageError(f"the tiered storage folder {url.path} does not exist", hint)
     if key_prefix := url.parameters.get("key_prefix"):
         settings["rsm.config.key.prefix"] = key_prefix
     if needs_fetched_plugin(texts):

@@ -32,13 +32,13 @@ def for_apache(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
     if not settings.voters and not settings.seeds:
         raise UsageError(
             f"Apache Kafka cannot run node {settings.node_id} without the address of its controller quorum",
-            "set controller.listener.names and controller.quorum.voters, and add that listener to listeners",
+            "set controller.listener.names and controller.quorum.voters, and add the controller listener to listeners",
         )
     if (mode := settings.text("ssl.mode")) != "require":
         raise UsageError(
             f"{settings.place('ssl.mode')}: Apache Kafka has no listeners that serve both TLS and plain connections, "
             f"as ssl.mode={mode} asks for",
-            "finish `logctl node secure` first",
+            "first finish the switch to TLS with `logctl node secure`",
         )
     texts = {entry.name: entry.text for entry in entries if not _is_own(entry.name)}
     derived = {

@@ -62,6 +62,6 @@ def described_authorizer(given: Mapping[str, ConfigFileEntry]) -> Iterator[Broke
 
 
 _MEANINGS: Final = {
-    SUPER_USERS: "principals that may do everything, separated by semicolons",
+    SUPER_USERS: "principals that are allowed every operation regardless of ACLs, separated by semicolons",
     WITHOUT_ACL: "whether a resource without any ACL is open to everyone",
 }

@@ -129,4 +129,4 @@ def _not_among(limits: str, words: list[str]) -> str | None:
         words = [word.upper() for word in words]
     if set(words) <= set(allowed):
         return None
-    return f"the value must be {'made of' if len(words) > 1 else 'one of'} {', '.join(allowed)}"
+    return f"{'each entry' if len(words) > 1 else 'the value'} must be one of {', '.join(allowed)}"

@@ -65,7 +65,7 @@ def _replaced(entry: ConfigFileEntry, known: Mapping[str, str]) -> ConfigFileEnt
 def _provider(name: str, known: Mapping[str, str]) -> Callable[[str, str], str]:
     names = [one.strip() for one in known.get(_PROVIDERS, "").split(",")]
     if name not in names:
-        raise _NothingThereError(f"{_PROVIDERS} does not name {name!r}")
+        raise _NothingThereError(f"{_PROVIDERS} does not list the provider {name!r}")
     prefix = f"{_PROVIDERS}.{name}."
     class_name = known.get(f"{prefix}class")
     if class_name is None:

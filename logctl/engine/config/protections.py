@@ -29,7 +29,7 @@ PROTECTIONS: Final = {
     "create.topic.policy.class.name": Protection("restrict topic creation with ACLs for the operation create"),
     "alter.config.policy.class.name": Protection("restrict config changes with ACLs for the operation alter-configs"),
     "client.quota.callback.class": Protection("use `logctl quota set`"),
-    "max.decompressed.message.bytes": Protection("use message.max.bytes, which limits a batch as it is sent"),
+    "max.decompressed.message.bytes": Protection("use message.max.bytes, which limits the compressed size of a batch"),
     "sasl.server.callback.handler.class": Protection(
         "use SCRAM users, the users in sasl.jaas.config, or sasl.oauthbearer.jwks.endpoint.url",
         _classes(
@@ -47,7 +47,9 @@ PROTECTIONS: Final = {
     "security.providers": Protection(_OPENSSL),
     "ssl.engine.factory.class": Protection(_OPENSSL, _classes("ssl.DefaultSslEngineFactory")),
     "ssl.provider": Protection(_OPENSSL, ("SunJSSE",)),
-    "ssl.trustmanager.algorithm": Protection("use the algorithm PKIX", ("SunPKIX", "SunX509", "X509", "X.509")),
+    "ssl.trustmanager.algorithm": Protection(
+        "set ssl.trustmanager.algorithm=PKIX", ("SunPKIX", "SunX509", "X509", "X.509")
+    ),
 }
 
 

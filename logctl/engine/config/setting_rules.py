@@ -132,7 +132,7 @@ def _cordoned(read: Read) -> str | None:
     strange = [path for path in cordoned if path not in known]
     if not strange or cordoned == ["*"]:
         return None
-    return f"cordoned.log.dirs must be * or directories of log.dirs, not {', '.join(strange)}"
+    return f"cordoned.log.dirs must be * or directories listed in log.dirs, not {', '.join(strange)}"
 
 
 def _items(read: Read, name: str) -> list[str]:

@@ -539,7 +539,7 @@ def _hint(name: str) -> str:
 
     topic = CATALOGUE.get(name)
     if topic is not None and topic.synonyms:
-        return f"{name} is a topic setting; the default for all topics is {topic.synonyms[0].name}"
+        return f"{name} is a topic setting; the broker setting for all topics is {topic.synonyms[0].name}"
     near = catalogue.similar(name, catalogue.broker_settings())
     return f"did you mean {near}?" if near else "use the setting names of Apache Kafka 4.4"
 

@@ -96,7 +96,7 @@ def _check_registration(controller: Controller, request: BrokerRegistrationReque
         if feature is None or not feature.min_supported_version <= level <= feature.max_supported_version:
             raise WireError(
                 errors.UNSUPPORTED_VERSION,
-                f"The cluster runs {name} at level {level}, which the broker does not support",
+                f"The cluster runs feature {name} at level {level}, which the broker does not support",
             )
     for broker in controller.image.brokers.values():
         shared = set(broker.log_dirs) & set(request.log_dirs)

@@ -48,7 +48,7 @@ class ConfigSource(IntEnum):
 Check = Callable[[Any], str | None]
 """Answers what is wrong with a typed value, or None."""
 
-_NO_EFFECT: Final = "The setting is accepted, but this engine does not act on it."
+_NO_EFFECT: Final = "The setting is accepted, but this node does not act on it."
 
 
 class Synonym(NamedTuple):
@@ -140,7 +140,7 @@ def one_of(*allowed: str) -> Check:
 
 
 def each_of(*allowed: str) -> Check:
-    said = f"it may only list {', '.join(allowed)}"
+    said = f"the list may contain only {', '.join(allowed)}"
     return lambda values: None if all(value in allowed for value in values) else said
 
 

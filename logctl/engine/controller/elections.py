@@ -65,7 +65,7 @@ def refused(request: ElectLeadersRequest, error: WireError) -> ElectLeadersRespo
 
 
 def _unknown(election_type: int) -> str:
-    return f"There is no election type {election_type}"
+    return f"Unknown leader election type {election_type}: use 0 (preferred) or 1 (unclean)"
 
 
 def _asked(image: Image, request: ElectLeadersRequest) -> list[tuple[str, Iterable[int]]]:

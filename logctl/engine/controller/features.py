@@ -76,10 +76,12 @@ def _metadata_level(image: Image, updates: list[FeatureUpdateKey]) -> int:
 def _check(controller: Controller, update: FeatureUpdateKey, updates: list[FeatureUpdateKey]) -> None:
     name, level = update.feature, update.max_version_level
     if update.upgrade_type not in tuple(UpgradeType):
-        raise _refused(update, f"there is no upgrade type {update.upgrade_type}")
+        raise _refused(update, f"the request has the unknown upgrade type {update.upgrade_type}")
     if name not in SUPPORTED_FEATURES:
         known = name in RUNNABLE_FEATURES
-        raise _refused(update, "this engine does not support the feature" if known else "there is no such feature")
+        raise _refused(
+            update, "logctl's bundled broker does not support the feature" if known else "there is no such feature"
+        )
     lowest, highest = SUPPORTED_FEATURES[name]
     if not lowest <= level <= highest:
         raise _refused(update, f"this controller supports levels {lowest} to {highest}")
@@ -95,7 +97,7 @@ def _check(controller: Controller, update: FeatureUpdateKey, updates: list[Featu
 
 def _check_downgrade(update: FeatureUpdateKey) -> None:
     if update.upgrade_type == UpgradeType.UPGRADE and not update.allow_downgrade:
-        raise _refused(update, "a lower level must be requested as a downgrade")
+        raise _refused(update, "the current level is higher, and the request does not allow a downgrade")
     if update.feature == METADATA_VERSION:
         raise _refused(update, "downgrades are refused: a lower level could not hold everything in the metadata log")
 

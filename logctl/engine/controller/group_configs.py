@@ -91,7 +91,7 @@ _TABLE: Final = (
     ),
     config(
         "streams.acceptable.recovery.lag", "long", "10000", at_least(0), "group.streams.acceptable.recovery.lag",
-        "Maximum lag at which a warm-up task of this streams group counts as caught up.", internal=True,
+        "Maximum lag, in offsets, at which a warm-up task of this streams group counts as caught up.", internal=True,
     ),
     config(
         "streams.assignment.interval.ms", "int", "1000", at_least(0), "group.streams.assignment.interval.ms",
@@ -123,7 +123,7 @@ _TABLE: Final = (
     ),
     config(
         "streams.rack.aware.assignment.tags", "list", "", anything, "group.streams.rack.aware.assignment.tags",
-        "Client tags over which standby replicas of this streams group are spread.",
+        "Client tag keys, such as a zone, across whose values this streams group spreads its standby tasks.",
     ),
     config(
         "streams.session.timeout.ms", "int", "45000", at_least(1), "group.streams.session.timeout.ms",

@@ -52,7 +52,8 @@ def heartbeat(controller: Controller, request: BrokerHeartbeatRequest) -> Decisi
         raise WireError(errors.BROKER_ID_NOT_REGISTERED, f"Broker {request.broker_id} is not registered")
     if broker.epoch != request.broker_epoch:
         raise WireError(
-            errors.STALE_BROKER_EPOCH, f"Broker {request.broker_id} is registered with another broker epoch"
+            errors.STALE_BROKER_EPOCH,
+            f"Broker {request.broker_id} is registered with another broker epoch than the one in its heartbeat",
         )
     caught_up = request.current_metadata_offset >= broker.epoch
     terms = ElectionRules(controller)

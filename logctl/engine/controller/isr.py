@@ -49,7 +49,7 @@ def check_broker(image: Image, broker_id: int, epoch: int) -> None:
     """Raises WireError STALE_BROKER_EPOCH for a broker that has registered again since."""
     broker = image.brokers.get(broker_id)
     if broker is None or broker.epoch != epoch:
-        raise WireError(errors.STALE_BROKER_EPOCH, f"Broker {broker_id} is not registered with epoch {epoch}")
+        raise WireError(errors.STALE_BROKER_EPOCH, f"Broker {broker_id} is not registered with broker epoch {epoch}")
 
 
 def _alter(

@@ -25,9 +25,12 @@ CATALOGUE: Final[dict[str, ConfigDefinition]] = {
     for line in (
         config(
             "interval.ms", "int", "300000", between(100, 3_600_000), "",
-            "How often clients push the metrics of this subscription.",
+            "How often clients push the metrics that this client metrics subscription selects.",
         ),
-        config("match", "list", "", _matches, "", "Clients of this subscription, as attribute=expression pairs."),
+        config(
+            "match", "list", "", _matches, "",
+            "Clients that this client metrics subscription applies to, as patterns such as client_id=billing-.*",
+        ),
         config("metrics", "list", "", anything, "", "Name prefixes of the metrics that clients push; * for all."),
     )
 }  # fmt: skip

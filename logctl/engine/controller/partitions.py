@@ -47,9 +47,9 @@ def _grow(controller: Controller, wanted: CreatePartitionsTopic) -> list[Any]:
     if wanted.count <= have:
         raise WireError(
             errors.INVALID_PARTITIONS,
-            f"Topic '{wanted.name}' has {have} partition(s); the number can only be increased",
+            f"Topic '{wanted.name}' has {have} partition(s); the partition count can only be increased",
         )
-    check_metadata_topic_unused(controller, topic.name, "get more partitions")
+    check_metadata_topic_unused(controller, topic.name, "be given more partitions")
     more = wanted.count - have
     if more > MAX_PARTITIONS_PER_REQUEST:
         raise WireError(
@@ -72,7 +72,7 @@ def _replicas(
     if len(wanted.assignments) != more:
         raise WireError(
             errors.INVALID_REPLICA_ASSIGNMENT,
-            f"{more} partition(s) are to be added, but replicas are given for {len(wanted.assignments)}",
+            f"{more} partition(s) are to be added, but the request has {len(wanted.assignments)} replica assignment(s)",
         )
     for assignment in wanted.assignments:
         check_assignment(controller.image, assignment.broker_ids, factor)

@@ -20,10 +20,11 @@ def allocate_producer_ids(
     """The next block for a registered broker. Raises WireError when its epoch is not the current one or ids ran out."""
     broker = controller.image.brokers.get(request.broker_id)
     if broker is None or broker.epoch != request.broker_epoch:
-        raise WireError(errors.STALE_BROKER_EPOCH, f"Broker {request.broker_id} is not registered with the given epoch")
+        message = f"Broker {request.broker_id} is not registered with broker epoch {request.broker_epoch}"
+        raise WireError(errors.STALE_BROKER_EPOCH, message)
     first = controller.image.next_producer_id
     if first > 2**63 - 1 - BLOCK_SIZE:
-        raise WireError(errors.UNKNOWN_SERVER_ERROR, "All producer ids have been given out")
+        raise WireError(errors.UNKNOWN_SERVER_ERROR, "The cluster has no unused producer ids left")
     record = ProducerIdsRecord(
         broker_id=request.broker_id, broker_epoch=request.broker_epoch, next_producer_id=first + BLOCK_SIZE
     )

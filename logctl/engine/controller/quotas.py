@@ -114,7 +114,7 @@ def _limits_of(entity: QuotaEntity) -> Mapping[str, int | None]:
         raise WireError(errors.INVALID_REQUEST, "A quota needs a user, a client id or an IP address")
     for kind, name in entity:
         if kind not in (USER, CLIENT_ID, IP):
-            raise WireError(errors.INVALID_REQUEST, f"Unknown quota entity type {kind!r}")
+            raise WireError(errors.INVALID_REQUEST, f"Unknown quota entity type {kind!r}; use user, client-id or ip")
         if kinds.count(kind) > 1:
             raise WireError(errors.INVALID_REQUEST, f"The quota entity names the type {kind} more than once")
         if name == "":
@@ -137,7 +137,8 @@ def _check_address(name: str | None) -> None:
 
 def _check_limit(allowed: Mapping[str, int | None], key: str, value: float) -> None:
     if key not in allowed:
-        raise WireError(errors.INVALID_REQUEST, f"{key!r} is not a quota of this entity type; use {', '.join(allowed)}")
+        entity = "an IP address" if allowed is _ADDRESS_LIMITS else "a user or client id"
+        raise WireError(errors.INVALID_REQUEST, f"{key!r} is not a quota of {entity}; use {', '.join(allowed)}")
     if not value > 0 or math.isinf(value):
         raise WireError(errors.INVALID_REQUEST, f"{key} must be a number greater than 0")
     largest = allowed[key]

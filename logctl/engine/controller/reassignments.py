@@ -80,7 +80,7 @@ def _alter(
         raise WireError(errors.UNKNOWN_TOPIC_OR_PARTITION, f"There is no partition {name}-{number}")
     if wanted is None:
         if not partition.adding and not partition.removing:
-            raise WireError(errors.NO_REASSIGNMENT_IN_PROGRESS, f"{name}-{number} is not being reassigned")
+            raise WireError(errors.NO_REASSIGNMENT_IN_PROGRESS, f"Partition {name}-{number} is not being reassigned")
         target = _before_it(terms, topic, partition)
     else:
         _check(terms, partition, wanted, may_resize)

@@ -62,7 +62,7 @@ class Draft:
         """Take one record in. Raises InconsistentRecord."""
         rule = _RULES.get(record.api_key)
         if rule is None:
-            raise InconsistentRecord(f"record type {record.api_key} is not known to this version")
+            raise InconsistentRecord(f"record type {record.api_key} is not supported by this logctl version")
         rule(self, record)
 
     def image(self) -> Image:
@@ -132,12 +132,12 @@ class Draft:
     def change_broker(self, broker_id: int, epoch: int, **changes: Any) -> None:
         broker = self.see("brokers").get(broker_id)
         if broker is None or broker.epoch != epoch:
-            raise InconsistentRecord(f"a record names broker {broker_id} at epoch {epoch}, which is not registered")
+            raise InconsistentRecord(f"a record names broker {broker_id}, which is not registered with epoch {epoch}")
         self.own("brokers")[broker_id] = broker._replace(**changes)
 
     def begin_transaction(self) -> None:
         if self.transaction_start is not None:
-            raise InconsistentRecord("a metadata transaction begins inside another")
+            raise InconsistentRecord("a metadata transaction begins before the previous transaction has ended")
         self.transaction_start = self.image()
 
     def end_transaction(self, *, aborted: bool) -> None:
@@ -179,7 +179,7 @@ def _partition_change(draft: Draft, record: Any) -> None:
     partitions = draft.partitions(record.topic_id)
     before = partitions.get(record.partition_id)
     if before is None:
-        raise InconsistentRecord(f"partition {record.partition_id} is changed but does not exist")
+        raise InconsistentRecord(f"a record changes partition {record.partition_id}, which does not exist")
     partitions[record.partition_id] = changed(before, record, draft.shared)
 
 
@@ -246,7 +246,9 @@ def _feature(draft: Draft, record: Any) -> None:
 
 def _producer_ids(draft: Draft, record: Any) -> None:
     if record.next_producer_id < draft.next_producer_id:
-        raise InconsistentRecord(f"producer ids go back from {draft.next_producer_id} to {record.next_producer_id}")
+        raise InconsistentRecord(
+            f"a record lowers the next producer id from {draft.next_producer_id} to {record.next_producer_id}"
+        )
     draft.next_producer_id = record.next_producer_id
 
 

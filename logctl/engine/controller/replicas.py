@@ -47,4 +47,6 @@ def check_assignment(image: Image, replicas: Sequence[int], replication_factor: 
     if len(set(replicas)) < len(replicas):
         raise refuse(f"The replica list {list(replicas)} names a broker more than once")
     if replication_factor is not None and len(replicas) != replication_factor:
-        raise refuse(f"A partition has {len(replicas)} replica(s), but other partitions have {replication_factor}")
+        raise refuse(
+            f"A partition is assigned {len(replicas)} replica(s), but the replication factor is {replication_factor}"
+        )

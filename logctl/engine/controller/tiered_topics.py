@@ -42,7 +42,7 @@ def _objection(controller: Controller, topic: str, before: Mapping[str, str], af
     if not is_tiered(after):
         return "" if values["remote.log.delete.on.disable"] else _HOW_TO_DISABLE
     if not is_tiered(before) and not controller.rules.has_remote_storage:
-        return f"{TOPIC_SWITCH} needs a store: start the nodes with --tier URL, or with remote.log.storage.url"
+        return f"{TOPIC_SWITCH} needs remote storage: start the nodes with --tier URL, or set remote.log.storage.url"
     if "compact" in values["cleanup.policy"]:
         return "A compacted topic cannot use tiered storage: cleanup.policy must be delete"
     return _of_retention(values, "ms") or _of_retention(values, "bytes")
@@ -53,15 +53,18 @@ def _of_metadata_topic(before: Mapping[str, str], after: Mapping[str, str], *, i
     changed = {name for name in {*before, *after} if before.get(name) != after.get(name)}
     for name in sorted(changed.union(_SET_AT_CREATION) if is_new else changed):
         if name in _FIXED and (name not in after or parse(name, after[name]) != parse(name, _FIXED[name])):
-            return f"{METADATA_TOPIC} must have {name}={_FIXED[name]} set: tiered storage needs all its records"
+            return f"{METADATA_TOPIC} must have {name}={_FIXED[name]} set: tiered storage needs every record in it"
         if name in _LEAST and name in after and parse(name, after[name]) < _LEAST[name]:
-            return f"{name} of {METADATA_TOPIC} must be at least {_LEAST[name]}: uploads stop if it refuses a record"
+            return (
+                f"{name} of {METADATA_TOPIC} must be at least {_LEAST[name]}: uploads to remote storage stop if this "
+                "topic refuses a record"
+            )
     return ""
 
 
 _HOW_TO_DISABLE: Final = (
-    "Tiered storage cannot be disabled while its records are kept. To stop uploads and keep the records, set "
-    "remote.log.copy.disable=true. To delete the records that are only in remote storage, set "
+    "Tiered storage cannot be disabled without deleting the topic's remote records. To stop uploads and keep the "
+    "records, set remote.log.copy.disable=true. To delete the records that are only in remote storage, set "
     "remote.log.delete.on.disable=true together with remote.storage.enable=false"
 )
 
@@ -103,6 +106,6 @@ def check_metadata_topic_unused(controller: Controller, topic: str, change: str)
     if user is not None:
         raise WireError(
             errors.POLICY_VIOLATION,
-            f"{METADATA_TOPIC} cannot {change} while topics such as {user} use tiered storage: it lists their remote "
-            "segments",
+            f"{METADATA_TOPIC} cannot {change} while topics such as {user} use tiered storage: it holds the "
+            "metadata of their remote segments",
         )

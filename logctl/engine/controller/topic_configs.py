@@ -66,7 +66,7 @@ _TABLE: Final = (
     config(
         "compression.type", "string", "producer",
         one_of("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"), "compression.type",
-        "* Codec in which batches are kept; 'producer' keeps the producer's codec.",
+        "* Compression codec in which batches are stored; 'producer' keeps the producer's codec.",
     ),
     config(
         "compression.zstd.level", "int", "3", between(-131072, 22), "compression.zstd.level",
@@ -86,8 +86,8 @@ _TABLE: Final = (
     ),
     config(
         "flush.messages", "long", _MAX_LONG, at_least(1), "log.flush.interval.messages",
-        "* Flush to disk after this many records. Independently, log.flush.policy can make acknowledgements wait for "
-        "a flush.",
+        "* Flush a partition to disk after this many records. The broker setting log.flush.policy can also make "
+        "acknowledgements wait for a flush.",
     ),
     config(
         "flush.ms", "long", _MAX_LONG, at_least(0), "log.flush.interval.ms log.flush.scheduler.interval.ms",
@@ -99,7 +99,7 @@ _TABLE: Final = (
     ),
     config(
         "index.interval.bytes", "int", "4096", at_least(0), "log.index.interval.bytes",
-        "* How many bytes of log lie between two entries of the offset index.",
+        "* Bytes of records between two entries of a segment's offset index.",
     ),
     config(
         "internal.segment.bytes", "int", None, anything, "",
@@ -111,11 +111,13 @@ _TABLE: Final = (
     ),
     config(
         "local.retention.bytes", "long", "-2", at_least(-2), "log.local.retention.bytes",
-        "* With tiered storage: local size before local segments are dropped; -2 follows retention.bytes.",
+        "* With tiered storage: local size of a partition past which uploaded segments are deleted from the broker's "
+        "disk; -2 uses retention.bytes.",
     ),
     config(
         "local.retention.ms", "long", "-2", at_least(-2), "log.local.retention.ms",
-        "* With tiered storage: age before local segments are dropped; -2 follows retention.ms.",
+        "* With tiered storage: age past which uploaded segments are deleted from the broker's disk; -2 uses "
+        "retention.ms.",
     ),
     config(
         "max.compaction.lag.ms", "long", _MAX_LONG, at_least(1), "log.cleaner.max.compaction.lag.ms",
@@ -123,7 +125,7 @@ _TABLE: Final = (
     ),
     config(
         "max.decompressed.message.bytes", "int", "2147483639", between(1, 2147483639), "max.decompressed.message.bytes",
-        "Largest record that is accepted, after decompression.",
+        "Largest record that the topic accepts, in bytes after decompression.",
     ),
     config(
         "max.message.bytes", "int", "1048588", at_least(0), "message.max.bytes",
@@ -161,11 +163,11 @@ _TABLE: Final = (
     config(
         "remote.copy.lag.bytes", "long", "-1", at_least(-1), "log.remote.copy.lag.bytes",
         "* With tiered storage: a segment is copied to remote storage once this many newer bytes follow it; "
-        "-1 follows local retention.",
+        "-1 uses local.retention.bytes.",
     ),
     config(
         "remote.copy.lag.ms", "long", "0", at_least(-1), "log.remote.copy.lag.ms",
-        "* With tiered storage: a segment is copied to remote storage at this age; -1 follows local retention.",
+        "* With tiered storage: a segment is copied to remote storage at this age; -1 uses local.retention.ms.",
     ),
     config(
         "remote.log.copy.disable", "bool", "false", anything, "",
@@ -173,11 +175,11 @@ _TABLE: Final = (
     ),
     config(
         "remote.log.delete.on.disable", "bool", "false", anything, "",
-        "* With tiered storage: delete the remote data when tiering is turned off.",
+        "* With tiered storage: delete the topic's remote segments when remote.storage.enable is set to false.",
     ),
     config(
         "remote.storage.enable", "bool", "false", anything, "",
-        "* Keep old segments in remote storage.",
+        "* Enable tiered storage: copy the topic's closed segments to remote storage.",
     ),
     config(
         "retention.bytes", "long", "-1", anything, "log.retention.bytes",

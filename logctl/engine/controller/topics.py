@@ -113,7 +113,7 @@ def _check_name(controller: Controller, name: str, accepted: dict[str, None]) ->
     if twin:
         raise WireError(
             errors.INVALID_TOPIC_EXCEPTION,
-            f"Topic '{name}' differs from topic '{twin}' only in '.' and '_', which metrics cannot tell apart",
+            f"Topic '{name}' differs from topic '{twin}' only in '.' and '_', so their metric names would collide",
         )
 
 

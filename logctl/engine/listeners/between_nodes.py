@@ -86,7 +86,7 @@ def _check_default_listener(settings: Settings) -> None:
     elif listener.protocol == "PLAINTEXT" and settings.towards_controllers[0].protocol != "PLAINTEXT":
         fault = "in plain text and without a login, though the controller listener is secured"
         if authorizer is not None and ANONYMOUS not in authorizer.super_users:
-            fault += f"; {ANONYMOUS} would need CLUSTER_ACTION"
+            fault += f"; {ANONYMOUS} would need an ACL for CLUSTER_ACTION"
     else:
         return
     raise UsageError(f"{place}: replication would use listener {listener.name}, {fault}", _lines_to_add(settings))

@@ -43,7 +43,7 @@ def check_subject(own: ListenerSettings, before: SecuredListener, after: Secured
     old, new = (" and ".join(sorted(map(subject, one.certificates))) for one in (before, after))
     if old != new and not own.value("ssl.allow.dn.changes"):
         raise UsageError(
-            f"listener {own.name}: the new certificate is for {new}, not for {old}",
+            f"listener {own.name}: the new certificate has the subject {new}, but the old one has {old}",
             "Keep the certificate's subject; to change it, restart the node or set ssl.allow.dn.changes=true",
         )
 

@@ -43,7 +43,7 @@ class ListenerMechanisms:
                 if name in own.mechanisms:
                     self._acceptors[name] = acceptor(own.of_file(name))
             except UsageError as error:
-                self._left_out[name] = UsageError(f"{name} is not offered: {error.message}", error.hint)
+                self._left_out[name] = UsageError(f"SASL mechanism {name} is not offered: {error.message}", error.hint)
         self._names = [name for name in own.mechanisms if name not in self._left_out]
         if self._left_out and not self._names:
             raise next(iter(self._left_out.values()))
@@ -81,7 +81,7 @@ class ListenerMechanisms:
         ):
             if not own.items(expected) and not own.value(waiver):
                 raise UsageError(
-                    f"without {expected}, tokens for other services would be accepted by OAUTHBEARER",
+                    f"without {expected}, OAUTHBEARER would accept tokens that were issued for other services",
                     f"set {expected}, or {waiver}=true",
                 )
         self._keys = self._keys or ProviderKeys(
@@ -103,7 +103,7 @@ def _kerberos(own: ListenerSettings) -> Callable[[], ServerExchange]:
     options = own.login_module("GSSAPI")
     if not options.get("keyTab") or not options.get("principal"):
         raise UsageError(
-            f"listener.name.{own.name.lower()}.gssapi.sasl.jaas.config names no keyTab and principal",
+            f"listener.name.{own.name.lower()}.gssapi.sasl.jaas.config lacks the option keyTab or principal",
             "set keyTab and principal, or choose other mechanisms: sasl.enabled.mechanisms=SCRAM-SHA-512",
         )
     from logctl.security.sasl.kerberos import KerberosAcceptor

@@ -89,7 +89,7 @@ class ListenerReload:
         for outgoing in () if settings.is_controller else settings.towards_controllers:
             wanted, now = (ListenerSettings(one, outgoing) for one in (settings, self._settings))
             if wanted.tls() not in (now.tls(), now.of_file("").tls()):
-                hint = "Replace the store files at their current paths, or set new paths in the broker's config file"
+                hint = "Replace the keystore or truststore in place, or set the new path in the broker's config file"
                 raise UsageError(
                     f"this broker has no listener {outgoing.name}, so it cannot verify a new keystore or truststore "
                     "for its connections to the controllers",

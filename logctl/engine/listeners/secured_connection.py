@@ -126,7 +126,7 @@ class SecuredConnection(Connection):
         subject = distinguished_name.subject(certificate)
         name = self._listener.rules.name_of(subject)
         if name is None:
-            self.cut(f"has the certificate {subject!r}, to which no rule of ssl.principal.mapping.rules applies")
+            self.cut(f"has the certificate subject {subject!r}, which matches no rule of ssl.principal.mapping.rules")
         else:
             self.peer.principal = f"User:{name}"
 
@@ -137,7 +137,7 @@ class SecuredConnection(Connection):
         if login is not None and login.user is None and end - position >= 4:
             size = self._frame_bytes(view, position) - 4
             if size > self._listener.login_bytes_max:
-                self.cut(f"announced a request of {size} bytes before logging in")
+                self.cut(f"announced a request of {size} bytes before logging in, above sasl.server.max.receive.size")
                 return end
         return super().consume(view, position, end)
 

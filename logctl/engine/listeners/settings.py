@@ -161,12 +161,12 @@ def _check_sasl(own: ListenerSettings, place: str) -> None:
         asked = ", ".join(own.items("sasl.enabled.mechanisms")) or "none"
         raise UsageError(
             f"{place}: listener {own.name} requires a login, but this node supports none of its mechanisms ({asked})",
-            f"name one of {', '.join(SERVED)}: sasl.enabled.mechanisms=SCRAM-SHA-512",
+            f"enable one of {', '.join(SERVED)}, for example sasl.enabled.mechanisms=SCRAM-SHA-512",
         )
     if own.mechanisms == ("PLAIN",) and not own.plain_users():
         setting = f"listener.name.{own.name.lower()}.plain.sasl.jaas.config"
         raise UsageError(
-            f"{place}: no client can log in at listener {own.name}: PLAIN has no users",
+            f"{place}: no client can log in at listener {own.name}: its only SASL mechanism, PLAIN, has no users",
             f'add a user: {setting}={jaas.PLAIN_MODULE} required user_NAME="PASSWORD";',
         )
 

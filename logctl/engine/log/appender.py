@@ -489,7 +489,7 @@ class Appender:
             try:
                 self._snapshots.write(sealed.end_offset, sealed.producers, durable=False)
             except DiskFault as fault:
-                self.notes.append(f"{fault.message}; the next recovery will take longer")
+                self.notes.append(f"{fault.message}; without this producer snapshot, log recovery will take longer")
 
     def _write_aborted(self, segment: Segment, entry: AbortedTransaction) -> None:
         """Without its entry an aborted transaction would be read as committed: the log does depend on this file."""
@@ -513,7 +513,7 @@ class Appender:
             try:
                 segment.seal()
             except DiskFault as fault:
-                self.notes.append(f"{self.name}: {fault.message}; the index stays in memory till it can be written")
+                self.notes.append(f"{fault.message}; the segment index stays in memory until written")
                 return
             self._flush_too(*segment.index_paths())
             self._unsealed.pop(0)

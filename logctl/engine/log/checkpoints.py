@@ -46,7 +46,7 @@ def read_offsets(disk: Disk, path: str, notes: list[str]) -> Offsets:
         rows = parse_lines(data, 3)
         return {(intern(topic), int(partition)): int(offset) for topic, partition, offset in rows}
     except ValueError as problem:
-        set_aside(disk, path, f"The checkpoint cannot be read ({problem})", notes)
+        set_aside(disk, path, f"The offset checkpoint file cannot be read ({problem})", notes)
         return {}
 
 
@@ -63,12 +63,12 @@ def parse_lines(data: bytes, fields: int) -> list[list[str]]:
     except UnicodeDecodeError:
         raise ValueError("the file is not text") from None
     if not lines or lines[0].strip() != "0":
-        raise ValueError("the file's version is not 0")
+        raise ValueError("the file's format version is not 0")
     if len(lines) < 2 or not lines[1].strip().isdigit():
-        raise ValueError("the line count is missing")
+        raise ValueError("the second line is not the number of entries")
     rows = [line.split() for line in lines[2:] if line.strip()]
     if len(rows) != int(lines[1]):
-        raise ValueError(f"expected {lines[1].strip()} lines, found {len(rows)}")
+        raise ValueError(f"the file declares {lines[1].strip()} entries, but has {len(rows)}")
     if any(len(row) != fields for row in rows):
         raise ValueError(f"a line does not have {fields} fields")
     return rows

@@ -53,7 +53,7 @@ def prepare(disk: Disk, path: str, topic_id: bytes, notes: list[str]) -> bool:
 def _belongs_to(disk: Disk, path: str, topic_id: bytes, notes: list[str]) -> bool:
     found = read_topic_id(disk, path, notes)
     if found is not None and found != topic_id:
-        message = f"{path} belongs to the topic with id {encode_id(found)}, not {encode_id(topic_id)}"
+        message = f"{path} belongs to the topic with id {encode_id(found)}, not the expected id {encode_id(topic_id)}"
         raise WireError(INCONSISTENT_TOPIC_ID, message)
     return found is not None
 
@@ -76,7 +76,7 @@ def read_topic_id(disk: Disk, path: str, notes: list[str]) -> bytes | None:
 def _parse(data: bytes) -> bytes:
     fields = dict(line.split(": ", 1) for line in data.decode("utf-8").splitlines() if ": " in line)
     if fields.get("version") != "0":
-        raise ValueError("the file's version is not 0")
+        raise ValueError("the file's format version is not 0")
     return decode_id(fields.get("topic_id", ""))
 
 

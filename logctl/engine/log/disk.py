@@ -46,7 +46,7 @@ class DiskFault(LogctlError):
 
 
 _HINTS = {
-    errno.ENOSPC: "Free up space on the file system, or shorten the retention of its topics",
+    errno.ENOSPC: "Free up space on the file system, or shorten the retention of the topics stored there",
     errno.EDQUOT: "Raise the disk quota of the node's user, or shorten the retention of topics",
     errno.EIO: "The device reports errors: look at the kernel's messages, and copy the data while it can be read",
     errno.EACCES: "Give the user that runs the node read and write access to the path",

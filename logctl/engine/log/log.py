@@ -161,7 +161,7 @@ class Log(RetainedLog):
             try:
                 self._save_producers(durable=True)
             except DiskFault as fault:
-                self.notes.append(f"A lost producer snapshot could not be replaced: {fault.message}")
+                self.notes.append(f"A missing producer snapshot could not be rewritten: {fault.message}")
 
     @property
     def leader_epoch(self) -> int:
@@ -313,7 +313,7 @@ class Log(RetainedLog):
         Raises DiskFault, and WireError OFFSET_OUT_OF_RANGE or OFFSET_MOVED_TO_TIERED_STORAGE.
         """
         if not self.start_offset <= offset <= self.written_end:
-            message = f"{self.name} holds the offsets {self.start_offset} to {self.written_end}, not {offset}"
+            message = f"Offset {offset} is outside the range {self.start_offset} to {self.written_end} of {self.name}"
             raise WireError(OFFSET_OUT_OF_RANGE, message)
         if offset < self._history.bases[0]:
             raise WireError(OFFSET_MOVED_TO_TIERED_STORAGE)
@@ -446,7 +446,7 @@ class Log(RetainedLog):
         size = set_aside_bytes(self._disk, self.path)
         if size > _TAKEN_BACK_AT_ONCE_BYTES:
             self.notes.append(
-                f"{size >> 20} MiB of *.damaged segments stay out of the log: too large to restore while the node runs"
+                f"{size >> 20} MiB of *.damaged segment files are too large to restore to the log while the node runs"
             )
         return size <= _TAKEN_BACK_AT_ONCE_BYTES
 
@@ -460,7 +460,7 @@ class Log(RetainedLog):
         self._forget(segment)
         if self._was_taken_back(segment):
             self._has_set_aside = True
-            segment.set_aside("The leader's log lacks this segment, which was restored from *.damaged", self.notes)
+            segment.set_aside("This segment, restored from a *.damaged file, is not in the leader's log", self.notes)
             return
         segment.release()
         for path in segment.files():

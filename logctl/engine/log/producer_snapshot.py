@@ -65,11 +65,11 @@ def decode(data: bytes) -> ProducerStates:
         raise ValueError("the file is shorter than its header")
     version, crc, count = _HEADER.unpack_from(data)
     if version != VERSION:
-        raise ValueError(f"the file's version is {version}, not {VERSION}")
+        raise ValueError(f"the file's format version is {version}, not {VERSION}")
     if crc32c(memoryview(data)[_COVERED:]) != crc:
         raise ValueError("the file does not match its checksum")
     if len(data) != _HEADER.size + count * _ENTRY.size:
-        raise ValueError(f"{count} entries do not match the file size of {len(data)} bytes")
+        raise ValueError(f"the header's count of {count} producers does not match the file size of {len(data)} bytes")
     states = ProducerStates()
     for entry in _ENTRY.iter_unpack(data[_HEADER.size :]):
         producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction_start = entry

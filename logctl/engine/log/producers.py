@@ -115,7 +115,9 @@ class ProducerStates:
         self._check_epoch(producer_id, state, epoch)
         self._check_sequence(producer_id, state, epoch, base_sequence)
         if state.transaction_start != NO_OFFSET and not transactional:
-            raise WireError(INVALID_TXN_STATE, f"Producer {producer_id} has a transaction open and wrote outside of it")
+            raise WireError(
+                INVALID_TXN_STATE, f"Producer {producer_id} has a transaction open and sent a non-transactional batch"
+            )
 
     def check_epoch(self, producer_id: int, epoch: int) -> None:
         """Raise WireError for an old epoch. Batches of coordinators have no sequence numbers to check."""
@@ -125,7 +127,7 @@ class ProducerStates:
 
     def _check_epoch(self, producer_id: int, state: ProducerStateEntry, epoch: int) -> None:
         if epoch < state.epoch:
-            message = f"Producer {producer_id} wrote with epoch {epoch}, but is already at epoch {state.epoch}"
+            message = f"Producer {producer_id} wrote with epoch {epoch}, but its current epoch is {state.epoch}"
             raise WireError(INVALID_PRODUCER_EPOCH, message)
 
     def _check_sequence(self, producer_id: int, state: ProducerStateEntry, epoch: int, base_sequence: int) -> None:
@@ -177,7 +179,7 @@ class ProducerStates:
         if coordinator_epoch < state.coordinator_epoch:
             message = (
                 f"The transaction marker has coordinator epoch {coordinator_epoch}, older than "
-                f"{state.coordinator_epoch}"
+                f"the latest coordinator epoch {state.coordinator_epoch} of producer {producer_id}"
             )
             raise WireError(TRANSACTION_COORDINATOR_FENCED, message)
 

@@ -33,7 +33,8 @@ def recompressed(batch: memoryview, header: BatchHeader, codec: int, config: Log
     plain = compression.decompress(header.compression, batch[records.HEADER_BYTES : header.length])
     for place, record in enumerate(records.iter_records(batch)):
         if record.offset != header.base_offset + place:
-            raise InvalidRecord(f"Batch record {place} has the wrong offset delta {record.offset - header.base_offset}")
+            delta = record.offset - header.base_offset
+            raise InvalidRecord(f"Record {place} of the batch has offset delta {delta} instead of {place}")
     payload = compression.compress(compression.NAMES[codec], bytes(plain), _level(codec, config))
     made = bytearray(batch[: records.HEADER_BYTES])
     made += payload

@@ -209,7 +209,7 @@ class Recovery:
             next_offset = scanner.next_offset if scanner else segment.base
             if scanner and scanner.damage:
                 self._cut(segment, scanner, is_last=segment is segments[-1])
-                self._set_segments_aside(segments, at + 1, "The segment is beyond the end of the log")
+                self._set_segments_aside(segments, at + 1, "The segment follows a damaged segment")
             elif at + 1 < len(segments):
                 following = segments[at + 1].base
                 loss = "" if following < next_offset else self._gaps.loss(segment.base, next_offset, following)
@@ -229,7 +229,7 @@ class Recovery:
             put_back(self._disk, self._path, bases)
             segments += [self._segment(base) for base in bases]
             what = f"{len(bases)} *.damaged segments in {self._path}, from offset {bases[0]} on"
-            self._notes.append(f"{what}, continue the log and were restored")
+            self._notes.append(f"{what}, were restored to the log, because they continue where the log ended")
         return len(bases)
 
     def _scan(self, segment: Segment, verified_from: int) -> Scanner | None:

@@ -197,7 +197,7 @@ class RetainedLog(Appender):
             self.mark_remote_part()
         self._remove_segments(count, now_ms)
         removed = f"{count} uploaded segment{'s' * (count != 1)} removed"
-        return f"{self.name}: {removed}; the local log now starts at {self.local_start_offset}"
+        return f"{self.name}: {removed}; the local log now starts at offset {self.local_start_offset}"
 
     def _restore_snapshot(self, count: int) -> None:
         """The producers as of the new local start are needed for uploads and for copies of the log. Their snapshot was

@@ -29,7 +29,10 @@ Rest = Callable[[int], None]
 
 class DamagedExport(DiskFault):
     def __init__(self, path: str, start_offset: int, position: int, damage: str) -> None:
-        hint = "An in-sync replica replaces a damaged replica. Without one, skip the segment with `logctl topic trim`"
+        hint = (
+            "A damaged replica is copied again from an in-sync replica. If no other replica is in sync, delete the "
+            "segment's records with `logctl topic trim`"
+        )
         super().__init__("Checking", path, EIO, hint, f"{damage} at position {position}")
         self.start_offset = start_offset
         self.position = position
@@ -79,7 +82,7 @@ class SegmentExport:
             if header[8] < max(header[7], 0) and header[12] and lacks_max_timestamp(header[5], header[7], header[8]):
                 unstamped_ms = max(unstamped_ms, self._newest_record_ms(position, header))
         if scanner.damage or scanner.next_offset > self.end_offset:
-            damage = scanner.damage or "the offsets reach into the next segment"
+            damage = scanner.damage or "the segment's offsets overlap those of the next segment"
             raise DamagedExport(self._file.path, self.start_offset, scanner.position, damage)
         offset, producers, segments = self._history
         for file, size in segments:

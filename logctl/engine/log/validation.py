@@ -94,10 +94,12 @@ def _check_header_from_client(header: BatchHeader) -> None:
         raise InvalidRecord("Producers may not write control records")
     if header.last_offset_delta < 0 or header.count <= 0:
         raise InvalidRecord(
-            f"A record batch has an invalid count ({header.count}) or last offset delta ({header.last_offset_delta})"
+            f"A batch has an invalid record count ({header.count}) or last offset delta ({header.last_offset_delta})"
         )
     if header.count != header.last_offset_delta + 1:
-        raise InvalidRecord(f"A batch of {header.count} records spans {header.last_offset_delta + 1} offsets")
+        raise InvalidRecord(
+            f"A batch of {header.count} records spans {header.last_offset_delta + 1} offsets, not one offset per record"
+        )
     if header.producer_id >= 0 and header.base_sequence < 0:
         raise InvalidRecord(
             f"A batch of producer {header.producer_id} has the invalid sequence number {header.base_sequence}"

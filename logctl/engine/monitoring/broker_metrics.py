@@ -34,8 +34,8 @@ def gauge(name: str, text: str, value: float | None) -> Family:
 def of_quotas(quotas: ClientQuotas, now_ms: int) -> Iterator[Family | None]:
     """The clients that are nearest to their limits, and the number of all."""
     labels = ("quota", "user", "client_id", "ip")
-    ratios = Family("logctl_quota_usage_ratio", "gauge", "The recent rate of a client, divided by its limit.", labels)
-    clients = Family("logctl_quota_clients", "gauge", "Clients with recent use of a quota.", ("quota",))
+    ratios = Family("logctl_quota_usage_ratio", "gauge", "A client's recent usage as a fraction of its quota.", labels)
+    clients = Family("logctl_quota_clients", "gauge", "Recently active clients that have a quota.", ("quota",))
     for table in (quotas.produce, quotas.fetch, quotas.time, quotas.mutations, quotas.connections):
         if table is None:
             continue
@@ -57,18 +57,18 @@ def of_quotas(quotas: ClientQuotas, now_ms: int) -> Iterator[Family | None]:
 def of_cleaner(cleaner: LogCleaner) -> list[Family]:
     totals, failed = cleaner.totals, sum(not replica.removed for replica in cleaner.failures)
     return [
-        counter("cleaner_rounds", "Finished rounds of compaction.", totals.rounds),
-        counter("cleaner_failures", "Failed rounds of compaction.", totals.failures),
-        counter("cleaner_seconds", "Duration of the finished rounds.", totals.took_ms / 1000),
-        counter("cleaner_input_bytes", "Size of the compacted segments before.", totals.before_bytes),
-        counter("cleaner_output_bytes", "Size of the compacted segments afterwards.", totals.after_bytes),
-        gauge("cleaner_uncleanable_partitions", "Partitions whose last round failed.", failed),
+        counter("cleaner_rounds", "Finished log compaction runs.", totals.rounds),
+        counter("cleaner_failures", "Failed log compaction runs.", totals.failures),
+        counter("cleaner_seconds", "Total duration of finished log compaction runs.", totals.took_ms / 1000),
+        counter("cleaner_input_bytes", "Total size of segments before their compaction.", totals.before_bytes),
+        counter("cleaner_output_bytes", "Total size of segments after their compaction.", totals.after_bytes),
+        gauge("cleaner_uncleanable_partitions", "Partitions whose last log compaction failed.", failed),
     ]
 
 
 def of_transactions(coordinator: TransactionCoordinator, now_ms: int) -> list[Family]:
     """The gauges are absent while a partition of the coordinator is loading."""
-    ended = Family("logctl_transactions_total", "counter", "Transactions completed here.", ("outcome",))
+    ended = Family("logctl_transactions_total", "counter", "Transactions completed by this broker.", ("outcome",))
     ended.add(coordinator.commits, "commit").add(coordinator.aborts, "abort")
     try:
         shards = [partition.shard for partition in coordinator.coordinators()]
@@ -98,4 +98,8 @@ def of_tier(tier: TieredStorage) -> Iterator[Family | None]:
     yield counter("tier_uploaded_bytes", "Bytes of the segments copied to remote storage.", totals.uploaded_bytes)
     yield counter("tier_fetched_bytes", "Bytes of batches read from remote storage.", totals.fetched_bytes)
     yield counter("tier_deleted_segments", "Segments deleted from remote storage.", totals.deleted_segments)
-    yield gauge("tier_backlog_bytes", "Closed segments of led partitions that await their upload.", backlog_bytes)
+    yield gauge(
+        "tier_backlog_bytes",
+        "Bytes of closed segments that this broker, as leader, has yet to upload to remote storage.",
+        backlog_bytes,
+    )

@@ -113,8 +113,12 @@ class NodeMonitor:
         yield from server_metrics.of_requests(self._times)
         yield from self._quorum.of_raft()
         yield from self._quorum.of_controller()
-        yield Family("logctl_node_info", "gauge", "1, with the id of the node.", ("node_id",)).add(1, settings.node_id)
-        yield broker_metrics.gauge("node_ready", "1 while /ready answers with 200.", not self._obstacle())
+        yield Family(
+            "logctl_node_info", "gauge", "Always 1; the node_id label holds the node's id.", ("node_id",)
+        ).add(1, settings.node_id)
+        yield broker_metrics.gauge(
+            "node_ready", "1 while the node's /ready endpoint returns HTTP 200, otherwise 0.", not self._obstacle()
+        )
         yield from broker_metrics.of_quotas(broker.client_quotas, broker.clock())
         if settings.is_broker and broker.replicas.is_started:
             yield from partition_metrics.of_partitions(broker.replicas, self._parts.metadata.image, self._traffic)

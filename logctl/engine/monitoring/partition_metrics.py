@@ -23,20 +23,26 @@ T = TypeVar("T")
 _CHUNK_LENGTH: Final = 250
 """Partitions or topics whose lines are written without a pause."""
 _OF_PARTITIONS: Final = (
-    ("kafka_log_log_size", "Bytes of the local segments."),
-    ("kafka_cluster_partition_replicascount", "Replicas, on the leader."),
-    ("kafka_cluster_partition_underminisr", "1 below min.insync.replicas."),
-    ("kafka_cluster_partition_atminisr", "1 at min.insync.replicas."),
+    ("kafka_log_log_size", "Bytes of the partition's segments on this broker."),
+    ("kafka_cluster_partition_replicascount", "Number of replicas of the partition; 0 on a follower."),
+    (
+        "kafka_cluster_partition_underminisr",
+        "1 on the leader if fewer than min.insync.replicas replicas are in sync, otherwise 0.",
+    ),
+    (
+        "kafka_cluster_partition_atminisr",
+        "1 on the leader if exactly min.insync.replicas replicas are in sync, otherwise 0.",
+    ),
 )
 _OF_TOPICS: Final = (
-    ("messagesin", "records_in", "Records appended as leader."),
-    ("bytesin", "bytes_in", "Bytes of the batches appended as leader."),
+    ("messagesin", "records_in", "Records that this broker appended as partition leader."),
+    ("bytesin", "bytes_in", "Bytes of the batches that this broker appended as partition leader."),
     ("bytesout", "bytes_out", "Bytes of the batches sent to consumers."),
     ("replicationbytesout", "replication_bytes_out", "Bytes of the batches sent to followers."),
-    ("totalproducerequests", "produces", "Produce requests, once for each partition."),
-    ("failedproducerequests", "failed_produces", "Produce requests that failed, once for each partition."),
-    ("totalfetchrequests", "fetches", "Fetch requests, once for each partition."),
-    ("failedfetchrequests", "failed_fetches", "Fetch requests that failed, once for each partition."),
+    ("totalproducerequests", "produces", "Produce requests, counted once per partition."),
+    ("failedproducerequests", "failed_produces", "Failed produce requests, counted once per partition."),
+    ("totalfetchrequests", "fetches", "Fetch requests, counted once per partition."),
+    ("failedfetchrequests", "failed_fetches", "Failed fetch requests, counted once per partition."),
 )
 
 
@@ -72,11 +78,23 @@ def of_partitions(replicas: ReplicaManager, image: Image, traffic: TrafficByTopi
         at_minimum += sum(at)
     yield from families
     for name, text, value in (
-        ("partitioncount", "Replicas on this broker.", seen),
+        ("partitioncount", "Partition replicas on this broker.", seen),
         ("leadercount", "Partitions that this broker leads.", leaders),
-        ("underreplicatedpartitions", "Led partitions with a replica that is not in sync.", under_replicated),
-        ("underminisrpartitioncount", "Led partitions below min.insync.replicas.", under_minimum),
-        ("atminisrpartitioncount", "Led partitions at min.insync.replicas.", at_minimum),
+        (
+            "underreplicatedpartitions",
+            "Partitions led by this broker that have an out-of-sync replica.",
+            under_replicated,
+        ),
+        (
+            "underminisrpartitioncount",
+            "Partitions led by this broker with fewer in-sync replicas than min.insync.replicas.",
+            under_minimum,
+        ),
+        (
+            "atminisrpartitioncount",
+            "Partitions led by this broker with exactly min.insync.replicas in-sync replicas.",
+            at_minimum,
+        ),
     ):
         yield Family(f"kafka_server_replicamanager_{name}", "gauge", text).add(value)
     yield from _of_topics(topics, traffic)

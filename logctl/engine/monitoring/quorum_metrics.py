@@ -78,21 +78,40 @@ class QuorumMetrics:
         state = type(raft.role).__name__.removesuffix("State").lower() if raft.is_voter else "observer"
         latency_ms = self._recent_commit_ms.amount / commits if commits else nan
         return [
-            gauge("append_records_rate", "Records appended per second as leader.", self._recent_appended.per_second),
-            gauge("fetch_records_rate", "Records copied per second from the leader.", self._recent_fetched.per_second),
-            gauge("commit_latency_avg", "Average milliseconds from append to commit.", latency_ms),
-            gauge("current_leader", "The leader of the quorum, or -1.", metadata.leader_id),
-            gauge("current_vote", "The node that this node has voted for in this epoch, or -1.", vote),
-            gauge("current_epoch", "The epoch of the quorum.", metadata.epoch),
-            gauge("high_watermark", "The committed end of the metadata log.", raft.high_watermark),
-            gauge("log_end_offset", "The end of the metadata log.", metadata.log_end),
+            gauge(
+                "append_records_rate",
+                "Metadata records that this node appends per second as quorum leader.",
+                self._recent_appended.per_second,
+            ),
+            gauge(
+                "fetch_records_rate",
+                "Metadata records fetched per second from the quorum leader.",
+                self._recent_fetched.per_second,
+            ),
+            gauge(
+                "commit_latency_avg",
+                "Average milliseconds from the append of metadata records to their commit.",
+                latency_ms,
+            ),
+            gauge("current_leader", "Node id of the quorum leader; -1 if unknown.", metadata.leader_id),
+            gauge(
+                "current_vote",
+                "Id of the node that this node voted for in the current quorum epoch; -1 for none.",
+                vote,
+            ),
+            gauge("current_epoch", "Current leader epoch of the metadata quorum.", metadata.epoch),
+            gauge("high_watermark", "Offset up to which the metadata log is committed.", raft.high_watermark),
+            gauge("log_end_offset", "End offset of this node's metadata log.", metadata.log_end),
             Family(
-                "kafka_server_raftmetrics_current_state", "gauge", "The role in the quorum.", ("current_state",)
+                "kafka_server_raftmetrics_current_state",
+                "gauge",
+                "Always 1; the current_state label holds this node's role in the metadata quorum.",
+                ("current_state",),
             ).add(1, "leader" if raft.is_leader else state),
-            total("incoming_byte", "Bytes received on this node's connections to voters.", "bytes_in"),
-            total("outgoing_byte", "Bytes sent on this node's connections to voters.", "bytes_out"),
-            total("request", "Requests sent to voters.", "requests"),
-            total("response", "Responses received from voters.", "responses"),
+            total("incoming_byte", "Bytes received on this node's connections to quorum voters.", "bytes_in"),
+            total("outgoing_byte", "Bytes sent on this node's connections to quorum voters.", "bytes_out"),
+            total("request", "Requests sent to quorum voters.", "requests"),
+            total("response", "Responses received from quorum voters.", "responses"),
         ]
 
     def of_controller(self) -> Iterator[Family | None]:
@@ -102,19 +121,23 @@ class QuorumMetrics:
             return Family(f"kafka_controller_kafkacontroller_{name}", "gauge", text).add(value)
 
         image, is_active = self._metadata.image, self._metadata.is_leader
-        yield gauge("activecontrollercount", "1 on the active controller.", is_active)
+        yield gauge("activecontrollercount", "1 if this node is the active controller, otherwise 0.", is_active)
         # current_leader is no evidence: a node that loses a pre-vote follows its last leader again, even a dead one.
         role = self._metadata.raft.role
         yield Family(
-            "logctl_node_has_controller", "gauge", "1 while this node is the active controller, or fetches from it."
+            "logctl_node_has_controller",
+            "gauge",
+            "1 while this node is the active controller or fetches from the active controller, otherwise 0.",
         ).add(is_active or (isinstance(role, FollowerState) and role.has_fetched))
         yield Family(
             "kafka_controller_controllerstats_uncleanleaderelections_total",
             "counter",
-            "Leaders that this controller has elected although they may lack records.",
+            "Unclean leader elections by this controller: the new partition leader may lack records.",
         ).add(self._unclean_elections)
         yield Family(
-            "logctl_broker_fencings_total", "counter", "Brokers that this controller has fenced without a shutdown."
+            "logctl_broker_fencings_total",
+            "counter",
+            "Brokers that this controller has fenced without a controlled shutdown.",
         ).add(self._fencings)
         if not is_active:
             return

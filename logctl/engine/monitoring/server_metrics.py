@@ -22,7 +22,7 @@ def of_server(server: Server, listeners: Iterable[str], idle_ratio: float) -> li
     """One thread does the work of both of Apache Kafka's pools, so both have its idle share."""
     open_counts = Counter(dict.fromkeys(listeners, 0))
     open_counts.update([connection.peer.listener for connection in server.connections.values()])
-    totals, idle = server.metrics, "Share of the time in which the event loop had no work, from 0 to 1."
+    totals, idle = server.metrics, "Share of the time in which the node's event loop was idle, from 0 to 1."
     connections = Family(
         "kafka_server_socket_server_metrics_connection_count", "gauge", "Open connections.", ("listener",)
     )
@@ -33,16 +33,26 @@ def of_server(server: Server, listeners: Iterable[str], idle_ratio: float) -> li
         Family("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", "gauge", idle).add(idle_ratio),
         counter("connections_accepted", "Accepted connections.", totals.connections_accepted),
         counter("connections_refused", "Connections refused by a limit or a quota.", totals.connections_refused),
-        counter("connections_cut", "Connections closed because of a request.", totals.connections_cut),
+        counter(
+            "connections_cut",
+            "Connections that the node closed because a request was invalid, failed or did not arrive in time.",
+            totals.connections_cut,
+        ),
         counter("network_received_bytes", "Bytes received on the listeners.", totals.bytes_in),
         counter("network_sent_bytes", "Bytes sent on the listeners.", totals.bytes_out),
-        counter("fast_path_requests", "Requests that were answered without decoding.", totals.requests_quick),
+        counter(
+            "fast_path_requests",
+            "Requests answered on the fast path, which skips the full decoding of a request.",
+            totals.requests_quick,
+        ),
         counter("request_faults", "Requests that ended in an internal fault of the node.", totals.requests_failed),
-        counter("throttles", "Pauses imposed on clients above a quota.", totals.throttles),
-        counter("throttle_seconds", "Length of the pauses imposed on clients.", totals.throttled_ms / 1000),
-        counter("write_failures", "Writes to a log that failed.", totals.write_failures),
-        counter("flushes", "Rounds of flushes that were started.", totals.flushes),
-        Family("logctl_flush_duration_seconds", "histogram", "Duration of a round of flushes.").add(totals.flush_times),
+        counter("throttles", "Times that a client was throttled for exceeding a quota.", totals.throttles),
+        counter("throttle_seconds", "Total time that clients were throttled by quotas.", totals.throttled_ms / 1000),
+        counter("write_failures", "Failed writes to partition logs.", totals.write_failures),
+        counter("flushes", "Disk flushes started; one flush can cover several logs.", totals.flushes),
+        Family(
+            "logctl_flush_duration_seconds", "histogram", "Duration of a disk flush, which can cover several logs."
+        ).add(totals.flush_times),
     ]
 
 
@@ -57,8 +67,8 @@ def of_requests(times: RequestTimes) -> list[Family]:
 
 def of_disks(directories: Sequence[LogDir]) -> list[Family]:
     """Not on the loop: a failing disk may take long to answer."""
-    free = Family("logctl_log_dir_free_bytes", "gauge", "Usable space of the volume.", ("log_dir",))
-    total = Family("logctl_log_dir_size_bytes", "gauge", "Size of the volume.", ("log_dir",))
+    free = Family("logctl_log_dir_free_bytes", "gauge", "Free space on the log directory's volume.", ("log_dir",))
+    total = Family("logctl_log_dir_size_bytes", "gauge", "Size of the log directory's volume.", ("log_dir",))
     for directory in directories:
         try:
             total_bytes, free_bytes = (None, None) if directory.failed else directory.disk.space(directory.path)
@@ -72,8 +82,10 @@ def of_disks(directories: Sequence[LogDir]) -> list[Family]:
         free,
         total,
         Family("kafka_log_logmanager_offlinelogdirectorycount", "gauge", "Failed log directories.").add(offline),
-        Family("kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "Bytes read from disks.").add(read_bytes),
-        Family("kafka_server_kafkaserver_linux_disk_write_bytes", "gauge", "Bytes written to disks.").add(
+        Family(
+            "kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "Disk bytes read by this node."
+        ).add(read_bytes),
+        Family("kafka_server_kafkaserver_linux_disk_write_bytes", "gauge", "Disk bytes written by this node.").add(
             written_bytes
         ),
     ]

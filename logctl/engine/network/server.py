@@ -382,7 +382,7 @@ class Server:
             connection.lose(lost.__contains__)
         for replica, fault in failures:
             self.log_event(
-                "disk", f"Lost an append to {replica.topic}-{replica.partition}: {fault.message}. {fault.hint}"
+                "disk", f"Writing records to {replica.topic}-{replica.partition} failed: {fault.message}. {fault.hint}"
             )
             if not fault.is_full or not self.broker.is_alone:
                 self._lose_directory(replica.log, fault)  # when full, others may lead what lies there
@@ -582,7 +582,7 @@ class Server:
             elif now_ms - since_ms > limits.first_byte_ms:
                 connection.cut(f"sent nothing for {limits.first_byte_ms // 1000} seconds")
         elif now_ms - since_ms > limits.partial_frame_ms + connection.filled * 1000 // 65536:
-            connection.cut(f"did not complete a request: {connection.filled} bytes in {(now_ms - since_ms) // 1000} s")
+            connection.cut(f"sent only {connection.filled} bytes of a request in {(now_ms - since_ms) // 1000} s")
 
     def _watch_clock(self, now_ms: int) -> None:
         """When the wall clock was set back, deadlines taken before would come late: answer what waits now."""

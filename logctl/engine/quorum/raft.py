@@ -225,7 +225,7 @@ class RaftNode:
     def _become_unattached(self, now_ms: int) -> None:
         """An observer is never a candidate: it is unattached until it learns the leader."""
         role = UnattachedState(self._election_deadline(now_ms), self._voted_id)
-        self._become(role, f"finds no leader after epoch {self.epoch}")
+        self._become(role, f"finds no quorum leader; its last known epoch is {self.epoch}")
 
     @property
     def deadline_ms(self) -> int | None:
@@ -327,7 +327,8 @@ class RaftNode:
         successors = tuple(sorted(progress, key=lambda voter: (-progress[voter].offset, voter)))
         for voter in successors:
             self._send(voter, EndEpoch(self.epoch, successors))
-        self._become(ResignedState(self._election_deadline(now_ms), self.node_id), f"resigns epoch {self.epoch}")
+        role = ResignedState(self._election_deadline(now_ms), self.node_id)
+        self._become(role, f"resigns as leader of quorum epoch {self.epoch}")
 
     # ---- transitions ----
 
@@ -350,11 +351,11 @@ class RaftNode:
         if leader not in (NO_NODE, self.node_id):
             self._follow(leader, now_ms)
             return
-        log_line = f"joins epoch {self.epoch}, whose leader it does not know"
+        log_line = f"joins quorum epoch {self.epoch}, whose leader is unknown"
         if leader == self.node_id:
             log_line = (
-                f"joins epoch {self.epoch}, of which it is reported to be the leader: its log directory was lost, or "
-                "another node runs with this node.id; in the latter case, stop one of the two nodes"
+                f"joins quorum epoch {self.epoch}, of which it is reported to be the leader: its log directory was "
+                "lost, or another node runs with this node.id; in the latter case, stop one of the two nodes"
             )
         self._become(UnattachedState(self._election_deadline(now_ms)), log_line)
 
@@ -369,12 +370,12 @@ class RaftNode:
 
     def _follow(self, leader_id: int, now_ms: int, voted_id: int = NO_NODE) -> None:
         role = FollowerState(now_ms + self.timing.fetch_timeout_ms, leader_id, voted_id)
-        self._become(role, f"follows node {leader_id} in epoch {self.epoch}")
+        self._become(role, f"follows node {leader_id} in quorum epoch {self.epoch}")
 
     def _begin_pre_vote(self, now_ms: int) -> None:
         """There is no leader: ask for pre-votes before beginning an election."""
         role = ProspectiveState(self._election_deadline(now_ms), self._voted_id, self.leader_id, granted={self.node_id})
-        self._become(role, f"starts a pre-vote after epoch {self.epoch}")
+        self._become(role, f"starts a pre-vote after quorum epoch {self.epoch}")
         for voter in self._others():
             self._send(voter, self._vote(pre_vote=True))
         self._evaluate(role, now_ms)
@@ -383,7 +384,7 @@ class RaftNode:
         self._enter(self.epoch + 1)
         self._voted_directory = self._own_directory
         role = CandidateState(self._election_deadline(now_ms), self.node_id, granted={self.node_id})
-        self._become(role, f"stands for election in epoch {self.epoch}")
+        self._become(role, f"stands for election in quorum epoch {self.epoch}")
         for voter in self._others():
             self._send(voter, self._vote(pre_vote=False))
         self._evaluate(role, now_ms)
@@ -393,7 +394,7 @@ class RaftNode:
         progress = {voter: VoterProgress(0, now_ms) for voter in self._others()}
         self._become(
             LeaderState(self._begin_deadline(now_ms), start, progress),
-            f"leads epoch {self.epoch} from offset {start}",
+            f"leads quorum epoch {self.epoch} from metadata offset {start}",
         )
         self._ready.leader_change = LeaderChange(
             self.node_id, self.epoch, self.voter_set, tuple(sorted(candidate.granted))
@@ -409,7 +410,7 @@ class RaftNode:
             self._voted_directory = vote.directory_id
             self._become(
                 UnattachedState(self._election_deadline(now_ms), source),
-                f"votes for node {source} in epoch {self.epoch}",
+                f"votes for node {source} in quorum epoch {self.epoch}",
             )
         elif granted and isinstance(self.role, ProspectiveState) and source < self.node_id:
             self.role.defers = True
@@ -459,7 +460,10 @@ class RaftNode:
             self._follow(role.leader_id, now_ms, role.voted_id)
             return
         backoff = 1 + self._jitter(self.timing.election_backoff_max_ms)
-        self._become(UnattachedState(now_ms + backoff, role.voted_id), f"is not elected after epoch {self.epoch}")
+        self._become(
+            UnattachedState(now_ms + backoff, role.voted_id),
+            f"did not get a majority of votes to become quorum leader; its epoch is {self.epoch}",
+        )
 
     # ---- epochs begin and end ----
 
@@ -500,7 +504,7 @@ class RaftNode:
         if recent < majority(len(self.voters)):
             silent = f"{len(self.voters) - recent} of {len(self.voters)} voters have not fetched for {silence} ms"
             role = ResignedState(self._election_deadline(now_ms), self.node_id)
-            self._become(role, f"resigns epoch {self.epoch}: {silent}")
+            self._become(role, f"resigns as leader of quorum epoch {self.epoch}: {silent}")
             return
         leader.deadline_ms = self._begin_deadline(now_ms)
         for voter, progress in leader.progress.items():

@@ -44,12 +44,13 @@ def main(arguments: list[str] | None = None) -> int:
         "--minutes",
         type=float,
         default=MINUTES,
-        help=f"simulated minutes, for several nodes, --storage, --transactions or --tiering (default: {MINUTES})",
+        help="minutes to simulate in a run with several nodes, --storage, --transactions or --tiering "
+        f"(default: {MINUTES})",
     )
     parser.add_argument("--storage", action="store_true", help="simulate compaction, retention and replica moves")
-    parser.add_argument("--transactions", action="store_true", help="simulate transactions in addition to --storage")
+    parser.add_argument("--transactions", action="store_true", help="simulate transactions (implies --storage)")
     parser.add_argument("--tiering", action="store_true", help="simulate tiered storage with a failing object store")
-    parser.add_argument("--last", type=int, default=0, help="print only this many lines from the end of the trace")
+    parser.add_argument("--last", type=int, default=0, help="print only this many final lines of the event trace")
     given = parser.parse_args(arguments)
     world = new_world(
         given.seed, given.nodes, storage=given.storage, transactions=given.transactions, tiering=given.tiering
@@ -70,7 +71,7 @@ def main(arguments: list[str] | None = None) -> int:
         print(world.trace.last(given.last))
     print(outcome)
     cpu_s, lines = time.process_time() - begun_s, len(world.trace.lines)
-    print(f"{world.time():.0f} s, {lines} lines, in {cpu_s:.1f} s of CPU", file=sys.stderr)
+    print(f"simulated {world.time():.0f} s ({lines} trace lines) in {cpu_s:.1f} s of CPU time", file=sys.stderr)
     return 0 if world.problem is None else 1
 
 

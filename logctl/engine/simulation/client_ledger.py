@@ -128,7 +128,8 @@ class ClientLedger:
         for offset, value in enumerate(values, base_offset):
             other = mine.setdefault(offset, value)
             ensure(
-                other == value, f"acknowledged: {self.name_of(partition)} gave offset {offset} to {other} and {value}"
+                other == value,
+                f"acknowledged: {self.name_of(partition)} gave offset {offset} to two records, {other} and {value}",
             )
         self._as_shown(partition, list(enumerate(values, base_offset)), remember=False)
 
@@ -138,7 +139,10 @@ class ClientLedger:
             return
         name = self.name_of(partition)
         offsets = [offset for offset, _ in records]
-        ensure(not offsets or offsets[-1] < high_watermark, f"shown: {name} {offsets} above {high_watermark}")
+        ensure(
+            not offsets or offsets[-1] < high_watermark,
+            f"shown: a consumer of {name} got offsets {offsets}, not all below the high watermark {high_watermark}",
+        )
         self._as_shown(partition, records, remember=True)
         self.shown_end[partition] = max(self.shown_end.get(partition, 0), high_watermark)
 
@@ -147,7 +151,9 @@ class ClientLedger:
         for offset, value in records:
             other = mine.setdefault(offset, value) if remember else mine.get(offset, value)
             ensure(
-                other == value, f"shown: offset {offset} of {self.name_of(partition)} was {other} and is {value} now"
+                other == value,
+                f"shown: a consumer read record {other} at offset {offset} of {self.name_of(partition)}, which now "
+                f"holds record {value}",
             )
 
     def new_producer(self, producer_id: int) -> None:
@@ -171,7 +177,10 @@ class ClientLedger:
         if least is None:
             least = self.committed.get(key, -1)
         most = self.attempted.get(key, -1)
-        ensure(least <= offset <= most, f"commits: {group} of orders-{partition} is at {offset}, not {least}..{most}")
+        ensure(
+            least <= offset <= most,
+            f"commits: group {group} has committed offset {offset} for orders-{partition}; expected {least}..{most}",
+        )
         if offset >= 0:
             self.committed[key] = max(offset, self.committed.get(key, -1))
 
@@ -187,7 +196,7 @@ class ClientLedger:
         for topic in self.topics.values():
             for number in range(topic.partitions):
                 replica = broker.replicas.get(topic.name, number)
-                ensure(replica is not None, f"metadata: {topic.name}-{number} has no log")
+                ensure(replica is not None, f"metadata: partition {topic.name}-{number} has no log")
                 self.check_log((topic.topic_id, number), replica)
 
     def _check_topics(self, image: Any) -> None:
@@ -203,20 +212,26 @@ class ClientLedger:
                 continue
             self._check_topic(topic, found, image)
         for name, found in image.topics.items():
-            ensure(found.topic_id not in self.gone, f"metadata: {name} was deleted and is there again")
-            ensure(name in self.topics or name.startswith("__"), f"metadata: {name} was never created")
+            ensure(found.topic_id not in self.gone, f"metadata: deleted topic {name} has reappeared")
+            ensure(
+                name in self.topics or name.startswith("__"), f"metadata: topic {name} exists, but no client created it"
+            )
 
     def _check_topic(self, topic: ExpectedTopic, found: Any, image: Any) -> None:
-        ensure(found is not None, f"metadata: {topic.name} was acknowledged and is gone")
-        ensure(found.topic_id == topic.topic_id, f"metadata: {topic.name} has another id")
+        ensure(found is not None, f"metadata: topic {topic.name} is missing, though its creation was acknowledged")
+        ensure(found.topic_id == topic.topic_id, f"metadata: the id of topic {topic.name} has changed")
         ensure(
-            len(found.partitions) == topic.partitions, f"metadata: {topic.name} has {len(found.partitions)} partitions"
+            len(found.partitions) == topic.partitions,
+            f"metadata: topic {topic.name} has {len(found.partitions)} partitions; expected {topic.partitions}",
         )
         topic.may_be_gone = False
         configs = image.topic_configs(topic.name)
         for name, acceptable in topic.configs.items():
             value = configs.get(name, "")
-            ensure(value in acceptable, f"metadata: {name} of {topic.name} is {value!r}, not one of {acceptable}")
+            ensure(
+                value in acceptable,
+                f"metadata: config {name} of topic {topic.name} is {value!r}, not one of {acceptable}",
+            )
             topic.configs[name] = {value}
 
     def check_log(self, partition: Partition, replica: Any, *, settled: bool = True) -> None:
@@ -226,17 +241,25 @@ class ClientLedger:
         records = read_all(replica.log)
         offsets = [offset for offset, _ in records]
         start, end = replica.log.start_offset, replica.log.end_offset
-        ensure(offsets == list(range(start, end)), f"dense: {name} holds {offsets}, not {start}..{end - 1}")
+        ensure(
+            offsets == list(range(start, end)), f"dense: {name} holds offsets {offsets}; expected {start}..{end - 1}"
+        )
         cut = self.cut_at_most.get(partition, 0)
-        ensure(start <= cut, f"deleted: {name} begins at {start}, but deletion was requested below {cut} only")
+        ensure(
+            start <= cut,
+            f"deleted: {name} begins at offset {start}, but deletion was requested only below offset {cut}",
+        )
         twice = [value for value, count in Counter(value for _, value in records).items() if count > 1]
-        ensure(not twice, f"once: {name} holds {twice} more than once")
+        ensure(not twice, f"once: {name} holds records {twice} more than once")
         unknown = {value for _, value in records} - self.sent.get(partition, set())
-        ensure(not unknown, f"known: {name} holds {unknown}, which no producer sent")
+        ensure(not unknown, f"known: {name} holds records {unknown}, which no producer sent")
         if self.is_lossy(partition):
             return
         gone = self.cut_at_least.get(partition, 0)
-        ensure(start >= gone, f"deleted: {name} begins at {start}, though what lies below {gone} was deleted")
+        ensure(
+            start >= gone,
+            f"deleted: {name} begins at offset {start}, though the records below offset {gone} were deleted",
+        )
         found = dict(records)
         for invariant, ledger in (
             ("acknowledged", self.acknowledged),
@@ -247,13 +270,14 @@ class ClientLedger:
                 there = found.get(offset)
                 ensure(
                     there == value or offset < start,
-                    f"{invariant}: offset {offset} of {name} was {value}, is {there} (end {end})",
+                    f"{invariant}: offset {offset} of {name} held record {value}, but now holds {there} (log end "
+                    f"offset {end})",
                 )
         shown_end = self.shown_end.get(partition, 0)
         known_end = replica.high_watermark if settled else end
         ensure(
             known_end >= shown_end,
-            f"shown: {name} ends at {known_end}, but a consumer got the high watermark {shown_end}",
+            f"shown: {name} ends at offset {known_end}, but a consumer got the high watermark {shown_end}",
         )
         self.history.append(ConsumedRecords("restart", partition, tuple(records), False))
 
@@ -266,7 +290,7 @@ def read_all(log: Any) -> list[tuple[int, int]]:
     position = log.start_offset
     while position < log.end_offset:
         found = log.read(position, 1 << 16, log.end_offset, True)
-        ensure(found.file is not None and found.length > 0, f"dense: {log.name} cannot be read at {position}")
+        ensure(found.file is not None and found.length > 0, f"dense: {log.name} cannot be read at offset {position}")
         for batch in iter_batches(memoryview(found.file.pread(found.length, found.position))):
             records += [(one.offset, int(one.value or b"-1")) for one in iter_records(batch) if one.offset >= position]
         position = records[-1][0] + 1

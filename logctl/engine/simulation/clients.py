@@ -82,7 +82,7 @@ class SimulatedClient:
 
     def turn(self) -> None:
         if self.session.timed_out():
-            self.note("gave up", "no answer for too long")
+            self.note("gave up", "the request timed out")
             self.session.close()
         elif self.session.connected:
             self.act()
@@ -278,7 +278,7 @@ class IdempotentProducer(SimulatedProducer):
         name = self.world.ledger.name_of(partition)
         ensure(
             not (oldest and code in _SEQUENCE_ERRORS),
-            f"once: {self.name} sent its oldest batch to {name} in order and got {errors.describe(code).name}",
+            f"once: {self.name} sent its oldest pending batch to {name} in order, but got {errors.describe(code).name}",
         )
         queue.broken = True
 
@@ -343,7 +343,7 @@ class SimulatedConsumer(SimulatedClient):
                 self._positions[partition] = 0 if positions[answer.partition_index] >= cut else cut
             elif self.world.ledger.replica_count(partition) == 1:
                 where = f"{topic.name}-{partition[1]}"
-                ensure(False, f"shown: {where} lacks offset {positions[partition[1]]}, which was read before")
+                ensure(False, f"shown: {where} lacks offset {positions[partition[1]]}, which a consumer read before")
 
     def _take(self, partition: Partition, position: int, answer: Any) -> None:
         records = [
@@ -354,7 +354,10 @@ class SimulatedConsumer(SimulatedClient):
         ]
         expected = list(range(position, position + len(records)))
         name = self.world.ledger.name_of(partition)
-        ensure([offset for offset, _ in records] == expected, f"dense: {name} from {position} on gave {records}")
+        ensure(
+            [offset for offset, _ in records] == expected,
+            f"dense: a fetch of {name} from offset {position} returned non-consecutive offsets: {records}",
+        )
         before = self._high_watermarks.get(partition, 0)
         now = self._high_watermarks[partition] = answer.high_watermark
         replica_count = self.world.ledger.replica_count(partition)

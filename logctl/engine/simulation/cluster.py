@@ -287,7 +287,7 @@ class SimulatedCluster:
         if not late:
             self._last_comparison()
         elif self.time() > self._deadline_s:
-            self.fail(InvariantViolation(f"liveness: no fault for {_RECOVERY_S:.0f} s, but {late}"))
+            self.fail(InvariantViolation(f"liveness: no fault was injected for {_RECOVERY_S:.0f} s, but {late}"))
         else:
             self.loop.call_later(0.1, self._watch_recovery)
 
@@ -295,7 +295,7 @@ class SimulatedCluster:
         """Why the cluster has not recovered yet; empty when it has."""
         nodes = [machine.node for machine in self.machines.values() if machine.serves and machine.node is not None]
         if len(nodes) < len(self.machines):
-            return "not every broker is let in"
+            return "not every broker accepts clients"
         if len({node.parts.metadata.leader_id for node in nodes} - {-1}) != 1:
             return "the nodes do not agree on a leader of the quorum"
         image = self.invariants.newest
@@ -311,9 +311,9 @@ class SimulatedCluster:
         for client in self.clients:
             client.finishing = not late
         if late:
-            return f"{late} made no progress"
+            return f"clients {late} made no progress"
         busy = [one.name for one in self.clients if isinstance(one, IdempotentProducer) and not one.idle]
-        return f"{busy} wait for acknowledgements" if busy else self._uneven(image)
+        return f"producers {busy} still wait for acknowledgements" if busy else self._uneven(image)
 
     def _uneven(self, image: Image) -> str:
         """Which reassignment or replica is not finished; empty when all are."""
@@ -322,7 +322,7 @@ class SimulatedCluster:
                 if one.adding or one.removing:
                     return f"the reassignment of {topic.name}-{number} is not done"
                 if set(one.isr) != set(one.replicas):
-                    return f"{topic.name}-{number} is in sync on {one.isr} of {one.replicas} alone"
+                    return f"{topic.name}-{number} has replicas {one.replicas}, of which only {one.isr} are in sync"
         return ""
 
     def _last_comparison(self) -> None:

@@ -108,13 +108,14 @@ class ClusterInvariants:
 
     def _look_at_quorum(self, node_id: int, metadata: Any, before: _Seen, now: _Seen) -> None:
         known = self._epochs.get(node_id, 0)
-        ensure(now.epoch >= known, f"epoch: node {node_id} was in {known} and is in {now.epoch}")
+        ensure(now.epoch >= known, f"epoch: the quorum epoch of node {node_id} fell from {known} to {now.epoch}")
         self._epochs[node_id] = now.epoch
         if now.leads and (not before.leads or before.epoch != now.epoch):
             self._take_office(node_id, metadata, now.epoch)
         ensure(
             now.high_watermark >= before.high_watermark,
-            f"watermark: that of node {node_id} fell from {before.high_watermark} to {now.high_watermark}",
+            f"watermark: the metadata high watermark of node {node_id} fell from {before.high_watermark} to "
+            f"{now.high_watermark}",
         )
         if now.high_watermark > before.high_watermark:
             self._compare(node_id, metadata.log, before.high_watermark, now.high_watermark)
@@ -125,11 +126,12 @@ class ClusterInvariants:
 
     def _take_office(self, node_id: int, metadata: Any, epoch: int) -> None:
         other = self._leaders.setdefault(epoch, node_id)
-        ensure(other == node_id, f"one leader: nodes {other} and {node_id} both lead epoch {epoch}")
+        ensure(other == node_id, f"one leader: nodes {other} and {node_id} both lead quorum epoch {epoch}")
         end = metadata.log.end_offset
         ensure(
             end >= self.committed_end,
-            f"completeness: node {node_id} leads epoch {epoch} and holds {end} of the {self.committed_end} committed",
+            f"completeness: node {node_id} leads quorum epoch {epoch}, but its metadata log ends at offset {end}, "
+            f"below the committed offset {self.committed_end}",
         )
         self._compare(node_id, metadata.log, 0, self.committed_end)
 
@@ -137,7 +139,10 @@ class ClusterInvariants:
         """Check a log against the committed batches, and add those that were not known yet."""
         for offset, data in batches_of(log, max(start, log.start_offset), min(end, log.end_offset)):
             other = self._batches.setdefault(offset, data)
-            ensure(other == data, f"committed: node {node_id} has another batch at offset {offset} than was committed")
+            ensure(
+                other == data,
+                f"committed: the metadata batch at offset {offset} on node {node_id} differs from the committed batch",
+            )
 
     def _commit(self, node_id: int, end: int) -> None:
         self.committed_end = end
@@ -145,7 +150,8 @@ class ClusterInvariants:
         have = sorted(voter for voter, durable in self.durable.items() if durable >= end and self._agrees(voter, end))
         ensure(
             len(have) >= majority(len(self.durable)),
-            f"watermark: that of node {node_id} is {end}, but only {have} have everything below it on disk",
+            f"watermark: the metadata high watermark of node {node_id} is {end}, but only voters {have} have flushed "
+            "the log up to that offset",
         )
 
     def _agrees(self, voter: int, end: int) -> bool:
@@ -166,12 +172,17 @@ class ClusterInvariants:
         since_ms = self._alone_since_ms.setdefault(node_id, now_ms)
         ensure(
             now_ms - since_ms < timing.fetch_timeout_ms * 2,
-            f"check quorum: node {node_id} leads epoch {metadata.epoch} on, and a majority has long been silent",
+            f"check quorum: node {node_id} still leads quorum epoch {metadata.epoch}, though a majority of the voters "
+            "has stopped fetching",
         )
 
     def _compare_image(self, node_id: int, image: Image, offset: int) -> None:
         other = self._images.setdefault(offset, image)
-        ensure(other is image or other == image, f"committed: node {node_id} understands offset {offset} differently")
+        ensure(
+            other is image or other == image,
+            f"committed: the metadata image of node {node_id} at offset {offset} differs from an earlier image at that "
+            "offset",
+        )
         if offset > self.newest_offset:
             before, self.newest, self.newest_offset = self.newest, image, offset
             self._check_brokers(before, image)
@@ -182,7 +193,7 @@ class ClusterInvariants:
             known = before.brokers.get(broker_id) if before is not None else None
             ensure(
                 known is None or broker.epoch >= known.epoch,
-                f"broker epochs: that of {broker_id} fell to {broker.epoch}",
+                f"broker epochs: the epoch of broker {broker_id} fell to {broker.epoch}",
             )
         for topic in image.topics.values():
             for number, partition in topic.partitions.items():
@@ -190,14 +201,17 @@ class ClusterInvariants:
                 leader = image.brokers.get(partition.leader)
                 ensure(
                     partition.leader < 0 or (leader is not None and not leader.fenced),
-                    f"fenced: {partition.leader} leads {name}",
+                    f"fenced: broker {partition.leader} leads {name}, but is fenced or unregistered",
                 )
                 in_sync = set(partition.isr)
                 ensure(
                     partition.leader < 0 or partition.leader in in_sync,
-                    f"ISR: {partition.leader} leads {name} and is not in sync ({partition.isr})",
+                    f"ISR: broker {partition.leader} leads {name}, but is not in the ISR {partition.isr}",
                 )
-                ensure(in_sync <= set(partition.replicas), f"ISR: {name} has {partition.isr} of {partition.replicas}")
+                ensure(
+                    in_sync <= set(partition.replicas),
+                    f"ISR: the ISR {partition.isr} of {name} is not a subset of the replicas {partition.replicas}",
+                )
 
     # Partitions, as the controller decides.
 
@@ -232,15 +246,22 @@ class ClusterInvariants:
             return
         ensure(
             now.leader in (-1, was.leader) or now.leader in _may_lead(was, now),
-            f"elected: {now.leader} leads {name}, and {_may_lead(was, now)} were in sync or eligible",
+            f"elected: broker {now.leader} leads {name}, but only brokers {_may_lead(was, now)} were in sync or "
+            "eligible",
         )
         mark = self.marks.get(key, 0)
         for one in set(now.isr) - set(was.isr) - set(was.elr):
             end = self.replicas_durable.get((one, *key), 0)
             self._lost.discard((one, *key))
             broker = self._replayed.brokers.get(one)
-            ensure(broker is not None and not broker.fenced, f"in sync: {one} is taken in for {name}, and is fenced")
-            ensure(end >= mark, f"in sync: {one} is taken in for {name} with {end} of {mark}")
+            ensure(
+                broker is not None and not broker.fenced, f"in sync: fenced broker {one} was added to the ISR of {name}"
+            )
+            ensure(
+                end >= mark,
+                f"in sync: broker {one} was added to the ISR of {name} with its log flushed up to offset {end}, below "
+                f"the high watermark {mark}",
+            )
 
     def check_acknowledged(self) -> None:
         """Compare acknowledged changes with the newest committed image, which decides those without a response."""
@@ -254,20 +275,26 @@ class ClusterInvariants:
             else:
                 self._check_topic(topic, found, image)
         for name, found in image.topics.items():
-            ensure(found.topic_id not in ledger.gone, f"admin: {name} was deleted and is there again")
+            ensure(found.topic_id not in ledger.gone, f"admin: deleted topic {name} has reappeared")
             if name not in ledger.topics and not name.startswith("__"):
-                ensure(name in self.attempted, f"admin: {name} was never created")
+                ensure(name in self.attempted, f"admin: topic {name} exists, but no client created it")
                 ledger.perhaps.pop(name, None)
                 ledger.created(name, found.topic_id, len(found.partitions), len(found.partitions[0].replicas))
 
     def _check_topic(self, topic: ExpectedTopic, found: Any, image: Image) -> None:
-        ensure(found is not None, f"admin: {topic.name} was acknowledged and is gone")
-        ensure(found.topic_id == topic.topic_id, f"admin: {topic.name} has another id")
-        ensure(len(found.partitions) == topic.partitions, f"admin: {topic.name} has {len(found.partitions)} partitions")
+        ensure(found is not None, f"admin: topic {topic.name} is missing, though its creation was acknowledged")
+        ensure(found.topic_id == topic.topic_id, f"admin: the id of topic {topic.name} has changed")
+        ensure(
+            len(found.partitions) == topic.partitions,
+            f"admin: topic {topic.name} has {len(found.partitions)} partitions; expected {topic.partitions}",
+        )
         configs = image.topic_configs(topic.name)
         for name, acceptable in topic.configs.items():
             value = configs.get(name, "")
-            ensure(value in acceptable, f"admin: {name} of {topic.name} is {value!r}, not one of {sorted(acceptable)}")
+            ensure(
+                value in acceptable,
+                f"admin: config {name} of topic {topic.name} is {value!r}, not one of {sorted(acceptable)}",
+            )
 
     # Partitions.
 
@@ -279,7 +306,9 @@ class ClusterInvariants:
             self.replicas_durable[node_id, *key] = replica.log.flushed_end
             if replica.high_watermark > replica.log.end_offset:
                 name = f"{replica.topic}-{replica.partition}"
-                raise InvariantViolation(f"high watermark: that of {name} lies beyond the log of node {node_id}")
+                raise InvariantViolation(
+                    f"high watermark: {name} on node {node_id} has a high watermark above its log end offset"
+                )
             if not replica.is_leader:
                 continue
             if self._offices.get((*key, replica.leader_epoch)) != node_id:
@@ -297,7 +326,11 @@ class ClusterInvariants:
         if is_late or self.ledger.is_lossy(key):
             return
         end, mark = replica.log.end_offset, self.marks.get(key, 0)
-        ensure(end >= mark, f"whole: node {node_id} leads {name} in epoch {epoch} with {end} of {mark}")
+        ensure(
+            end >= mark,
+            f"whole: node {node_id} leads {name} in epoch {epoch}, but its log ends at offset {end}, below the high "
+            f"watermark {mark}",
+        )
         topics = (topic for topic in self.ledger.topics.values() if topic.topic_id == key[0])
         if any(topic.replica_count > 1 for topic in topics):
             self.ledger.check_log(key, replica, settled=False)
@@ -306,11 +339,18 @@ class ClusterInvariants:
         name, epoch = f"{replica.topic}-{replica.partition}", replica.leader_epoch
         place = node_id, *key, epoch
         before, self._watermarks[place] = self._watermarks.get(place, 0), end
-        ensure(end > before, f"high watermark: that of {name} fell from {before} to {end} within epoch {epoch}")
+        ensure(
+            end > before,
+            f"high watermark: the high watermark of {name} fell from {before} to {end} within leader epoch {epoch}",
+        )
         members = [one for one in replica.isr if (one, *key) not in self._lost]
         behind = [one for one in members if self.replicas_durable.get((one, *key), 0) < end]
         if replica.durable:
-            ensure(not behind, f"high watermark: that of {name} is {end}, but {behind} are in sync and have less")
+            ensure(
+                not behind,
+                f"high watermark: {name} is committed up to offset {end}, but in-sync replicas {behind} have not "
+                "flushed up to that offset",
+            )
         if not self.ledger.is_lossy(key):
             self.marks[key] = max(self.marks.get(key, 0), end)
 
@@ -337,7 +377,7 @@ class ClusterInvariants:
             contents = [(_newest if compacts else _bytes)(one.log, start, end) for one in replicas]
             ensure(
                 all(one == contents[0] for one in contents),
-                f"matching: the replicas of {topic}-{number} differ below {end}",
+                f"matching: the replicas of {topic}-{number} differ below offset {end}",
             )
         note(f"{len(held)} partitions")
 

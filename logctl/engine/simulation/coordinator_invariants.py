@@ -73,7 +73,7 @@ class CoordinatorInvariants:
             fresh._replay_batch(memoryview(data), 0)
         compare = _transactions_difference if coordinator.replica.topic == TRANSACTION_TOPIC else difference
         found = "; ".join(compare(coordinator.shard, fresh.shard))[:600]
-        ensure(not found, f"replay: the state of {coordinator.name} differs from its log: {found}")
+        ensure(not found, f"replay: the state of {coordinator.name} differs from a replay of its log: {found}")
 
 
 def _transactions_difference(live: Any, replayed: Any) -> list[str]:

@@ -169,7 +169,9 @@ class Machine:
             self.process_ended()
         except (LogctlError, DiskFault) as refusal:
             if not self.faulty:
-                self._world.fail(InvariantViolation(f"start: nothing is wrong, but {self.name} refuses: {refusal}"))
+                self._world.fail(
+                    InvariantViolation(f"start: no disk fault is active, but {self.name} refuses to start: {refusal}")
+                )
                 return
             self._note("cannot start", str(refusal))
             self._end(power=False)
@@ -202,7 +204,7 @@ class Machine:
     def _compare(self, node: SimulatedNode) -> None:
         """Compare the open logs with the ledger."""
         if node.has_failed_dir:
-            ensure(self.faulty, f"start: nothing is wrong, but a log directory of {self.name} is closed")
+            ensure(self.faulty, f"start: no disk fault is active, but a log directory of {self.name} is offline")
             return
         if self.faulty:
             return  # logs that are not open yet may fail to open

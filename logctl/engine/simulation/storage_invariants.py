@@ -71,12 +71,19 @@ class StorageLedger(ClientLedger):
             self._compared[log] = files
             self.check_log(partition, replica, settled=False)
             keys = [record.key for record in _read(log, 0, cleaner_offset)]
-            ensure(len(keys) == len(set(keys)), f"clean: {log.path} has a key twice below offset {cleaner_offset}")
+            ensure(
+                len(keys) == len(set(keys)),
+                f"clean: {log.path} has a duplicate key below offset {cleaner_offset}, in the compacted part",
+            )
 
     def _observe_leader(self, partition: Partition, replica: Replica, committed: CommittedRecords) -> None:
         log, end, deleted = replica.log, committed.end_offset, self.cut_at_least.get(partition, 0)
         _check_end(log, end)
-        ensure(log.start_offset >= deleted, f"deleted: {log.name} begins at {log.start_offset}, below {deleted}")
+        ensure(
+            log.start_offset >= deleted,
+            f"deleted: {log.name} begins at offset {log.start_offset}, though the records below offset {deleted} were "
+            "deleted",
+        )
         committed.leader_epoch = replica.leader_epoch
         if replica.high_watermark > end:
             committed.records |= {record.offset: record for record in _read(log, end, replica.high_watermark)}
@@ -93,7 +100,8 @@ class StorageLedger(ClientLedger):
             age_ms = self.now_ms - record.timestamp
             ensure(
                 record.offset >= log.start_offset or (config.deletes and 0 <= config.retention_ms < age_ms),
-                f"early: {log.name} begins at {log.start_offset}, but offset {record.offset} is {age_ms} ms old",
+                f"early: {log.name} begins at offset {log.start_offset}, so offset {record.offset} was deleted too "
+                f"early, at the age of {age_ms} ms",
             )
         committed.start_offset = log.start_offset
 
@@ -110,15 +118,25 @@ class StorageLedger(ClientLedger):
         acknowledged = self.acknowledged.get(partition, {})
         for record in expected:
             where, number = f"offset {record.offset} of {log.path}", number_of(record)
-            ensure(acknowledged.get(record.offset, number) == number, f"acknowledged: {where} has another record")
-            ensure(found.get(record.offset, record) == record, f"unchanged: {where} is not the committed record")
+            ensure(
+                acknowledged.get(record.offset, number) == number,
+                f"acknowledged: {where} does not hold the record that was acknowledged to the producer",
+            )
+            ensure(found.get(record.offset, record) == record, f"unchanged: {where} has changed since its commit")
             if record.offset not in found:
                 ensure(log.config.compacts, f"dense: {where} is missing")
                 lag_ms, age_ms = log.config.min_compaction_lag_ms, self.now_ms - record.timestamp
-                ensure(not lag_ms or age_ms >= lag_ms, f"early: {where} was compacted at the age of {age_ms} ms")
+                ensure(
+                    not lag_ms or age_ms >= lag_ms,
+                    f"early: {where} was compacted at the age of {age_ms} ms, before min.compaction.lag.ms",
+                )
         replayed = _table(record for record in expected if record.offset in found)
         wrong = sorted(record.offset for _, record in replayed.items() ^ _table(expected).items())
-        ensure(not wrong, f"table: {log.path} replays to another table than was written, see offsets {wrong}")
+        ensure(
+            not wrong,
+            f"table: in {log.path}, the latest record of some keys is not the latest record written; see offsets "
+            f"{wrong}",
+        )
 
 
 class CleanerInvariant:
@@ -138,7 +156,10 @@ class CleanerInvariant:
         state = due.log.segments[-1], broker.cleaner.last.get(due)
         since_s = before[1] if before is not None and before[0] == state else now_s
         self._waiting[machine.node_id] = state, since_s
-        ensure(now_s - since_s < _CLEANER_IDLE_S, f"due: {due.log.name} is due, and {machine.name} cleans nothing")
+        ensure(
+            now_s - since_s < _CLEANER_IDLE_S,
+            f"due: {due.log.name} is due for compaction, but the log cleaner of {machine.name} is idle",
+        )
 
 
 def _is_due(broker: Any, replica: Replica, now_ms: int) -> bool:
@@ -158,7 +179,9 @@ def number_of(record: Record) -> int:
 
 
 def _check_end(log: Log, end: int) -> None:
-    ensure(log.end_offset >= end, f"offsets: {log.name} ends at {log.end_offset}, but {end} were committed")
+    ensure(
+        log.end_offset >= end, f"offsets: {log.name} ends at offset {log.end_offset}, below the committed offset {end}"
+    )
 
 
 def _read(log: Log, start: int, end: int) -> list[Record]:

@@ -137,7 +137,9 @@ class TieringSimulation(TransactionSimulation):
             return
         second = machine.node_id, int(self.time())
         self._ticks[second] += 1
-        ensure(self._ticks[second] < _TICKS_PER_SECOND, f"idle: {machine.name} ticks without pause")
+        ensure(
+            self._ticks[second] < _TICKS_PER_SECOND, f"idle: the periodic tasks of {machine.name} run in a busy loop"
+        )
         broker = machine.node.broker
         for replica in broker.replicas:
             if replica.topic == METADATA_TOPIC and replica.awake and not replica.fenced:
@@ -158,7 +160,7 @@ class TieringSimulation(TransactionSimulation):
                         return f"node {broker.node_id} has not loaded the remote segments of {replica.log.name}"
                     if backlog := self.ledger.backlog(replica, partition.remote.end_offset):
                         return f"on node {broker.node_id} {backlog}"
-        return "" if self._reader.has_read_all else "not every record could be read"
+        return "" if self._reader.has_read_all else "the consumer could not read every record"
 
     def _take_turns(self, client: SimulatedClient) -> None:
         if not self._is_resting:
@@ -173,7 +175,12 @@ class TieringSimulation(TransactionSimulation):
         for node_id in self.node_ids:
             ticks = sum(count for (ticked, _), count in (self._ticks - before).items() if ticked == node_id)
             if ticks > _IDLE_TICKS:
-                self.fail(InvariantViolation(f"idle: node {node_id} ticked {ticks} times in {_IDLE_S:.0f} s"))
+                self.fail(
+                    InvariantViolation(
+                        f"idle: node {node_id} ran its periodic tasks {ticks} times in {_IDLE_S:.0f} s without client "
+                        "traffic",
+                    ),
+                )
         self._compare_producers()
         compare()
 
@@ -185,7 +192,10 @@ class TieringSimulation(TransactionSimulation):
             log = replica.log
             if log.config.remote_storage_enable and not self.ledger.start_offset((replica.topic_id, 0)):
                 states = {key: (one.epoch, one.batches[-1][:3]) for key, one in log.producers.items() if one.batches}
-                ensure(first.setdefault(replica.topic_id, states) == states, f"producers: {log.name} has {states}")
+                ensure(
+                    first.setdefault(replica.topic_id, states) == states,
+                    f"producers: the replicas of {log.name} differ in producer state; one replica has {states}",
+                )
 
 
 def _is_working(machine: Machine) -> bool:

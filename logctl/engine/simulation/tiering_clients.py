@@ -175,7 +175,7 @@ class HistoryReader(SimulatedClient):
         is_kept = is_kept and offset >= max(ledger.start_offset(partition), ledger.cut_at_most.get(partition, 0))
         ensure(
             code != errors.CORRUPT_MESSAGE or not is_kept,
-            f"readable: offset {offset} of {ledger.name_of(partition)} gave CORRUPT_MESSAGE",
+            f"readable: a fetch at offset {offset} of {ledger.name_of(partition)} failed with CORRUPT_MESSAGE",
         )
         return bool(code)
 

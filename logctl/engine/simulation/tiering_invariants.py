@@ -115,7 +115,11 @@ class TieringLedger(TransactionLedger):
             self.shown_end[partition] = replica.high_watermark
             if log.config.retention_ms < 0 and log.config.retention_bytes < 0:
                 cut = self.cut_at_most.get(partition, 0)
-                ensure(log.start_offset <= cut, f"early: {log.name} begins at {log.start_offset}, above {cut}")
+                ensure(
+                    log.start_offset <= cut,
+                    f"early: {log.name} begins at offset {log.start_offset}, but deletion was requested only below "
+                    f"offset {cut}",
+                )
         written.start_offset = max(written.start_offset, log.start_offset)
         known = self.segments_of(replica)
         state = log.local_start_offset, log.cut_count, known.removals, self.bucket.deletions
@@ -150,7 +154,8 @@ class TieringLedger(TransactionLedger):
                 offset = end
         ensure(
             offset >= log.local_start_offset,
-            f"copied: {log.path} has no local segment below {log.local_start_offset}, and no copy of offset {offset}",
+            f"copied: {log.path} has no local segment below offset {log.local_start_offset}, and no remote copy of "
+            f"offset {offset}",
         )
 
     def _content_of(self, segment: RemoteSegment) -> list[tuple[int, int, int]]:
@@ -169,12 +174,18 @@ class TieringLedger(TransactionLedger):
         written, committed = self._of(partition), self._committed.get(partition)
         for batch in iter_batches(batches):
             header, where = read_header(batch), self._name((partition, offset))
-            ensure(header.base_offset <= offset <= header.last_offset, f"readable: {where} gave {header.base_offset}")
+            ensure(
+                header.base_offset <= offset <= header.last_offset,
+                f"readable: a fetch at {where} returned a batch without that offset (base offset {header.base_offset})",
+            )
             noted = written.batches.get((header.leader_epoch, header.base_offset), batch)
-            ensure(noted == batch, f"readable: {where} is not the batch that was written")
+            ensure(noted == batch, f"readable: the batch fetched at {where} differs from the batch that was written")
             if committed is not None and not header.is_control and header.last_offset in committed.records:
                 *_, record = iter_records(batch)
-                ensure(committed.records[record.offset] == record, f"readable: {where} is not the committed record")
+                ensure(
+                    committed.records[record.offset] == record,
+                    f"readable: the batch fetched at {where} does not end with the committed record",
+                )
             offset = header.last_offset + 1
         return offset
 
@@ -183,7 +194,11 @@ class TieringLedger(TransactionLedger):
         committed = self._committed.get(partition)
         for record in committed.from_offset(committed.start_offset) if committed is not None else ():
             is_passed = record.timestamp >= timestamp_ms and record.offset < (end_offset if offset < 0 else offset)
-            ensure(not is_passed, f"lookup: {timestamp_ms} gave {offset}, not {self._name((partition, record.offset))}")
+            ensure(
+                not is_passed,
+                f"lookup: timestamp {timestamp_ms} resolved to offset {offset}; expected "
+                f"{self._name((partition, record.offset))}",
+            )
 
     # After the last fault.
 
@@ -192,15 +207,17 @@ class TieringLedger(TransactionLedger):
         log, known = replica.log, self.segments_of(replica)
         bases = [segment.base for segment in log.segments]
         if log.config.local.retention_bytes == 1 and len(bases) > 2 and bases[2] <= remote_end:
-            return f"{log.path} keeps uploaded segments below {remote_end}"
+            return f"{log.path} still has local copies of uploaded segments below offset {remote_end}"
         if not replica.is_leader:
             return ""
         if remote_end < bases[-1] and not log.config.remote_log_copy_disable:
-            return f"{log.name} is uploaded up to {remote_end} of {bases[-1]}"
+            return f"{log.name} is uploaded only up to offset {remote_end}; expected offset {bases[-1]}"
         if known.finished and known.finished[0].end_offset <= log.start_offset:
-            return f"{key_of(known.finished[0], '')} is below the start offset {log.start_offset}"
+            return (
+                f"remote segment {key_of(known.finished[0], '')} still exists below the start offset {log.start_offset}"
+            )
         abandoned = (segment for segment in known.copying.values() if segment.end_offset <= remote_end)
-        return next((f"{key_of(segment, '')} is unfinished" for segment in abandoned), "")
+        return next((f"the upload of segment {key_of(segment, '')} is unfinished" for segment in abandoned), "")
 
     def leftover(self, image: Image) -> str:
         """A segment or an object that should have been deleted; empty without any."""
@@ -208,9 +225,12 @@ class TieringLedger(TransactionLedger):
         for partition, known in self.catalogue.items():
             name, segments = image.topic_names.get(partition.topic_id), [*known.finished, *known.copying.values()]
             if known.deleting:
-                return f"the deletion of {key_of(next(iter(known.deleting.values())), '')} is not finished"
+                return f"the deletion of segment {key_of(next(iter(known.deleting.values())), '')} is not finished"
             if segments and (name is None or not is_tiered(image.topic_configs(name))):
-                return f"{key_of(segments[0], '')} remains of a topic that is deleted or not tiered"
+                return f"remote segment {key_of(segments[0], '')} still exists, but its topic is deleted or not tiered"
             listed.update(key_of(segment, "") for segment in segments)
         listed.update(stem for stem, jobs in self.bucket.late.items() if not jobs.loop.alive)
-        return next((f"{key} has no metadata" for key in self.bucket.objects if stem_of(key) not in listed), "")
+        return next(
+            (f"object {key} belongs to no remote segment" for key in self.bucket.objects if stem_of(key) not in listed),
+            "",
+        )

@@ -109,7 +109,7 @@ class TransactionLedger(StorageLedger):
 
     def granted(self, instance: str, producer: ProducerEpoch) -> None:
         other = self._instances.setdefault(producer, instance)
-        ensure(other == instance, f"zombie: {other} and {instance} both got {producer}")
+        ensure(other == instance, f"zombie: producers {other} and {instance} got the same id and epoch, {producer}")
         newest = self._newest_epochs.get(producer.producer_id, -1)
         self._newest_epochs[producer.producer_id] = max(newest, producer.epoch)
 
@@ -134,7 +134,11 @@ class TransactionLedger(StorageLedger):
 
     def offset_fetched(self, group: str, number: int, least: int) -> None:
         """A stable offset is that of transaction `number`, or 0. `least`: `last_committed` when it was requested."""
-        ensure(number >= least, f"atomic: {group} has the offset of transaction {number}, but {least} is committed")
+        ensure(
+            number >= least,
+            f"atomic: group {group} has the offset committed by transaction {number}, but the later transaction "
+            f"{least} is committed",
+        )
         if number:
             self._decide(self.transactions[number], COMMIT, _OFFSETS)
 
@@ -172,7 +176,10 @@ class TransactionLedger(StorageLedger):
         """A replica that was created after the first copy had been deleted cannot recognise the second."""
         committed, key = self._committed[partition], (partition, number_of(record))
         first = self._offsets.get(key, -1)
-        ensure(first < committed.start_offset, f"once: {self._name((partition, record.offset))} repeats offset {first}")
+        ensure(
+            first < committed.start_offset,
+            f"once: {self._name((partition, record.offset))} duplicates the record at offset {first}",
+        )
         self._offsets[key] = record.offset
         self._open.setdefault((partition, producer_id), []).append(record)
         committed.hidden.add(record.offset)
@@ -191,9 +198,17 @@ class TransactionLedger(StorageLedger):
 
     def _check_read(self, place: tuple[Partition, int], marker: str, *, kept: bool) -> None:
         if kept:
-            ensure(marker == COMMIT, f"aborted read: {self._name(place)} was read, and its transaction is aborted")
+            ensure(
+                marker == COMMIT,
+                f"aborted read: {self._name(place)} was read by a read_committed consumer, but its transaction is "
+                "aborted",
+            )
         else:
-            ensure(marker == ABORT, f"skipped: {self._name(place)} was dropped, and its transaction is committed")
+            ensure(
+                marker == ABORT,
+                f"skipped: {self._name(place)} was skipped by a read_committed consumer, but its transaction is "
+                "committed",
+            )
 
     def _decide(self, transaction: ExpectedTransaction, outcome: str, evidence: str) -> None:
         if transaction.is_unprotected or transaction.outcome == outcome:
@@ -218,11 +233,15 @@ class TransactionLedger(StorageLedger):
         return may_be_fenced or self.now_ms - began_ms >= transaction.timeout_ms
 
     def _check_commit(self, transaction: ExpectedTransaction) -> None:
-        ensure(not transaction.is_zombie, f"zombie: {transaction} was committed after a newer epoch was granted")
+        ensure(
+            not transaction.is_zombie, f"zombie: {transaction} was committed after a newer producer epoch was granted"
+        )
         group = transaction.group
         if group:
             other = self._successors.setdefault((group, transaction.predecessor), transaction)
-            ensure(other is transaction, f"atomic: {other} and {transaction} have both committed the same input")
+            ensure(
+                other is transaction, f"atomic: {other} and {transaction} have both committed the same input offsets"
+            )
             self.last_committed[group] = max(self.last_committed.get(group, 0), transaction.number)
 
     def _name(self, place: tuple[Partition, int]) -> str:

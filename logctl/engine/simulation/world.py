@@ -257,7 +257,7 @@ class SimulatedNodeWorld:
             self._process_ended()
         except (LogctlError, DiskFault) as refusal:
             if not self._faulty:
-                raise InvariantViolation(f"start: nothing is wrong, but the node refuses: {refusal}") from refusal
+                raise InvariantViolation(f"start: the node refuses to start on a good disk: {refusal}") from refusal
             self.trace.note("node", "cannot start", str(refusal))
             self._ended()
         except BaseException as problem:
@@ -265,7 +265,7 @@ class SimulatedNodeWorld:
 
     def _compare(self, node: SimulatedNode) -> None:
         if node.has_failed_dir:
-            ensure(self._faulty, "start: nothing is wrong, but a log directory is closed")
+            ensure(self._faulty, "start: no disk fault is active, but a log directory is offline")
             return
         self.ledger.check(node.broker)
         live, self._live = self._live, {}
@@ -317,7 +317,7 @@ class SimulatedNodeWorld:
         """The process has ended during a change to its disk."""
         survivor = self.disk.survivor()
         with_power = survivor is self.disk
-        self.trace.note("world", "killed" if with_power else "power failed", "in the middle of a change to the disk")
+        self.trace.note("world", "killed" if with_power else "power failed", "while the node was changing its disk")
         self.disk = survivor if with_power else self._without_power(survivor)
         self._live = {}
         self._ended()
@@ -333,7 +333,7 @@ class SimulatedNodeWorld:
         self._heal()
         self.loop.call_later(self.random.uniform(0.001, 0.1), self.start)
         if not self.recovering and self.random.random() < 0.1:
-            self.trace.note("world", "ends again soon")
+            self.trace.note("world", "the node will crash again soon")
             self.disk.end_after(self.random.randint(0, 40), power=self.random.random() < 0.5)
 
     # Recovery and the final checks.
@@ -359,7 +359,9 @@ class SimulatedNodeWorld:
             return
         if self.time() > self._deadline_s:
             self._fail(
-                InvariantViolation(f"liveness: no fault for {_RECOVERY_S:.0f} s, but {late or busy} made no progress")
+                InvariantViolation(
+                    f"liveness: no fault for {_RECOVERY_S:.0f} s, but clients {late or busy} made no progress"
+                )
             )
             return
         self.loop.call_later(0.1, self._watch_recovery)

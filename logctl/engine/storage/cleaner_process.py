@@ -73,8 +73,8 @@ class CleanerProcess:
             answer: _Answer = _Unpickler(process.stdout, local).load()
         except (AssertionError, EOFError, OSError, ValueError, pickle.UnpicklingError):
             self.close()
-            hint = "The log cleaner process has ended: check the kernel log for an out-of-memory kill"
-            reason = "the cleaner's process has ended" + (f" with status {process.returncode}" if process else "")
+            hint = "Check the kernel log for an out-of-memory kill of the log cleaner process"
+            reason = "the log cleaner process has ended" + (f" with status {process.returncode}" if process else "")
             raise DiskFault("Cleaning", plan.directory, errno.ECHILD, hint, reason) from None
         return answer
 

@@ -166,7 +166,7 @@ def parse_controllers(text: str, listener: str) -> VoterSet:
         match = re.fullmatch(r"(\d{1,9})@(.+):(\d{1,5}):([A-Za-z0-9_-]{22})", item, re.ASCII)
         if match is None:
             raise UsageError(
-                f"the initial controller {item!r} is not ID@HOST:PORT:DIRECTORY",
+                f"the initial controller {item!r} does not have the form ID@HOST:PORT:DIRECTORY",
                 "for DIRECTORY, give the 22-character directory.id",
             )
         node_id, host, port, directory = match.groups()
@@ -213,7 +213,7 @@ def check_identity(path: str, identity: Identity, cluster_id: str | None, node_i
     """Raises UsageError when a directory belongs to another cluster or node; None stands for any."""
     if cluster_id is not None and identity.cluster_id != cluster_id:
         raise UsageError(
-            f"{path} belongs to cluster {identity.cluster_id}, not to {cluster_id}",
+            f"{path} belongs to cluster {identity.cluster_id}, not to cluster {cluster_id}",
             "Nothing was changed. Give a directory of this cluster, or use the directory's cluster id",
         )
     if node_id is not None and identity.node_id != node_id:

@@ -82,7 +82,7 @@ class _Parser:
         if isinstance(node, list):
             return self._union(node, namespace, path)
         if not isinstance(node, dict):
-            raise _invalid(path, f"a type is a name, an object or an array, not {quoted(node)}")
+            raise _invalid(path, f"an Avro type must be a name, an object or an array, not {quoted(node)}")
         kind = _attribute(node, "type", str, path)
         if kind in PRIMITIVES:
             return AvroType(kind, properties=_others(node, ("type",)))
@@ -135,13 +135,13 @@ class _Parser:
 
     def _field(self, node: Any, namespace: str, path: str) -> AvroField:
         if not isinstance(node, dict):
-            raise _invalid(path, f"a field is an object with a name and a type, not {quoted(node)}")
+            raise _invalid(path, f"an Avro field must be an object with a name and a type, not {quoted(node)}")
         name = _attribute(node, "name", str, path)
         _check_name(name, path)
         path = f"{path}.{name}"
         order = node.get("order", "ascending")
         if not isinstance(order, str) or order.lower() not in ("ascending", "descending", "ignore"):
-            raise _invalid(path, f"the order {quoted(order)} is not ascending, descending or ignore")
+            raise _invalid(path, f"the sort order {quoted(order)} is not ascending, descending or ignore")
         field_type = self.parse(_attribute(node, "type", object, path), namespace, path)
         default, others = node.get("default", NO_DEFAULT), _others(node, _FIELD_ATTRIBUTES)
         return AvroField(name, field_type, _doc(node), default, order.lower(), _aliases(node, path), others)
@@ -160,7 +160,7 @@ def _read_symbols(enum: AvroType, node: dict[str, Any], path: str) -> None:
 def _size(node: dict[str, Any], path: str) -> int:
     size = _attribute(node, "size", object, path)
     if type(size) is not int or not 0 <= size < 2**31:
-        raise _invalid(path, f"the size {quoted(size)} is not a number of bytes")
+        raise _invalid(path, f"the size {quoted(size)} of the fixed type is not a valid number of bytes")
     return size
 
 
@@ -199,7 +199,7 @@ def _full_name(name: str, namespace: str) -> str:
 
 def _check_name(name: Any, path: str) -> None:
     if not isinstance(name, str) or not _NAME.fullmatch(name):
-        raise _invalid(path, f"{quoted(name)} is not a name: use letters, digits and _, and no digit first")
+        raise _invalid(path, f"{quoted(name)} is not an Avro name: use letters, digits and _, and no leading digit")
 
 
 def _check_unique(names: Iterable[str], noun: str, path: str) -> None:

@@ -81,13 +81,14 @@ def _any_branch(branches: list[AvroType], writer: AvroType) -> Steps:
 def _name(reader: AvroType, writer: AvroType) -> list[Mismatch]:
     if reader.short_name == writer.short_name or writer.name in reader.aliases:
         return []
-    return [Mismatch("NAME_MISMATCH", "", f"{_label(reader)} in {READER} has no alias for {_written(writer)}")]
+    problem = f"{_label(reader)} in {READER} has a different name and no alias for {_written(writer)}"
+    return [Mismatch("NAME_MISMATCH", "", problem)]
 
 
 def _size(reader: AvroType, writer: AvroType) -> list[Mismatch]:
     if reader.size == writer.size:
         return []
-    problem = f"{_label(reader)} has {reader.size} bytes in {READER} and {writer.size} in {WRITER}"
+    problem = f"{_label(reader)} has {reader.size} bytes in {READER} and {writer.size} bytes in {WRITER}"
     return [Mismatch("FIXED_SIZE_MISMATCH", "", problem)]
 
 
@@ -95,7 +96,8 @@ def _symbols(reader: AvroType, writer: AvroType) -> list[Mismatch]:
     missing = sorted(set(writer.symbols) - set(reader.symbols))
     if not missing or reader.default_symbol is not None:
         return []
-    problem = f"{_label(reader)} in {READER} has no default and lacks {shortened(', '.join(missing))} of {WRITER}"
+    symbols = shortened(", ".join(missing))
+    problem = f"{_label(reader)} in {READER} has no default and lacks the symbols {symbols} of {WRITER}"
     return [Mismatch("MISSING_ENUM_SYMBOLS", "", problem)]
 
 

@@ -115,11 +115,11 @@ class ContentRules:
     def _further(self, noun: str, path: str, node: Subschema, written: Guarantees) -> Steps:
         found = yield from below(path, node, written)
         if found and node.source is False:
-            problem = f"{WRITER} allows further {noun.lower()}, and {READER} does not"
+            problem = f"{WRITER} allows additional {noun.lower()}, and {READER} does not"
             return [Mismatch(f"ADDITIONAL_{noun}_REMOVED", path, problem)]
         if found and written.is_unconstrained:
             is_list = noun == "ITEMS" and not self.reader.named("prefixItems")
-            problem = f"{READER} restricts {'the' if is_list else 'further'} {noun.lower()}, and {WRITER} does not"
+            problem = f"{READER} restricts {'the' if is_list else 'additional'} {noun.lower()}, and {WRITER} does not"
             return [Mismatch("SCHEMA_ADDED" if is_list else f"ADDITIONAL_{noun}_NARROWED", path, problem)]
         return found
 
@@ -191,7 +191,7 @@ class ContentRules:
             missing = set(needed) - self._written_names([*lists, *self.writer.values("required"), [name]])
             if missing and self._written_property(name).types:
                 change = "EXTENDED" if self._written_names(lists) <= set(needed) else "CHANGED"
-                problem = f"{READER} requires {quoted(sorted(missing))} with this property, and {WRITER} does not"
+                problem = f"{READER} requires {quoted(sorted(missing))} if this property is set, and {WRITER} does not"
                 path = self._dependency_path("dependentRequired", name)
                 found.append(Mismatch(f"DEPENDENCY_ARRAY_{change if lists else 'ADDED'}", path, problem))
         return found
@@ -204,7 +204,7 @@ class ContentRules:
             path, same = self._dependency_path("dependentSchemas", name), self.writer.inner("dependentSchemas", name)
             inner = yield from below(path, node, self.workspace.guarantees(same))
             if inner and (yield node, self.workspace.guarantees(same, self.writer.parts)):
-                problem = f"{READER} has a schema for objects with this property, and {WRITER} has none"
+                problem = f"{READER} has a dependent schema for this property, and {WRITER} has none"
                 found += inner if same else [Mismatch("DEPENDENCY_SCHEMA_ADDED", path, problem)]
         return found
 

@@ -75,7 +75,7 @@ class JsonDraft:
         The library takes about a millisecond for each subschema, so each keyword is checked alone and remembered.
         """
         if not _is_schema(schema):
-            raise invalid_at(pointer, f"a schema is an object or a boolean, not {quoted(schema)}")
+            raise invalid_at(pointer, f"a JSON schema must be an object or a boolean, not {quoted(schema)}")
         for keyword, value in schema.items() if isinstance(schema, dict) else ():
             if keyword not in _DEFINED:
                 continue

@@ -109,7 +109,8 @@ def check_tree(schema: Any, pointer: str, draft: JsonDraft, checked: set[int], i
         ids = [str(schema.get(keyword, "")) for keyword in ("$id", "id")]
         id_length += sum(len(text) for text in ids if not text.startswith("#"))
     if id_length > MAX_ID_LENGTH:
-        raise invalid_at(pointer, f"this id and the enclosing ids have more than {MAX_ID_LENGTH} characters")
+        problem = f"the ids of this subschema and its enclosing schemas together exceed {MAX_ID_LENGTH} characters"
+        raise invalid_at(pointer, problem)
     if len(checked) > MAX_SUBSCHEMAS:
         raise invalid_at(pointer, f"the schema has more than {MAX_SUBSCHEMAS} subschemas")
     for keyword, key, inner in draft.subschemas(schema):
@@ -154,8 +155,8 @@ class _Builder:
             resolved = resolver.lookup(reference)
             draft = draft_of(resolved.contents, draft_of(resolved.resolver.lookup("#").contents, draft))
         except (Unresolvable, ValueError, TypeError, AttributeError):
-            problem = f"{quoted(reference)} is not in this schema or its references; no URL or file is read"
-            raise invalid_at(pointer, problem) from None
+            problem = f"the {keyword} target {quoted(reference)} is not in this schema or its references"
+            raise invalid_at(pointer, f"{problem}; logctl fetches no URL or file") from None
         if id(resolved.contents) not in self.checked:
             check_tree(resolved.contents, reference, draft, self.checked)
         return self.node(resolved.contents, reference, draft, resolved.resolver)
@@ -167,7 +168,7 @@ def _resolver_in(schema: Any, draft: JsonDraft, resolver: Any, pointer: str) -> 
             resolver.in_subresource(draft.specification.create_resource(schema)) if isinstance(schema, dict) else None
         )
     except ValueError as error:
-        raise invalid_at(pointer, f"the id is not a URI: {shortened(str(error))}") from None
+        raise invalid_at(pointer, f"the id of the subschema is not a URI: {shortened(str(error))}") from None
 
 
 def _short_pointer(pointer: str, keyword: str, key: str | int | None) -> str:
@@ -221,4 +222,5 @@ def _check_no_loop(nodes: list[Subschema]) -> None:
     try:
         TopologicalSorter({node: inner for node, inner in applied.items() if inner}).prepare()
     except CycleError as error:
-        raise invalid_at(error.args[1][0].pointer, "$ref leads back here for the same value, without end") from None
+        problem = "$ref leads back to this subschema without entering a property or item, so validation would never end"
+        raise invalid_at(error.args[1][0].pointer, problem) from None

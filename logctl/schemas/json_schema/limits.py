@@ -79,10 +79,11 @@ def _enum(reader: Subschema, writer: Guarantees) -> Iterator[Mismatch]:
     path = "/const" if "const" in reader.values else "/enum"
     if writer.enum is None:
         allowed = quoted([value for value, _ in zip(reader.enum.values(), range(20), strict=False)])
-        yield Mismatch("PRODUCT_TYPE_EXTENDED", path, f"{READER} allows only {allowed}, and {WRITER} has no such list")
+        problem = f"{READER} allows only {allowed}, and {WRITER} has no enum or const"
+        yield Mismatch("PRODUCT_TYPE_EXTENDED", path, problem)
     elif lost := [value for key, value in writer.enum.items() if key not in reader.enum]:
         kind = "ENUM_ARRAY_NARROWED" if reader.enum.keys() <= writer.enum.keys() else "ENUM_ARRAY_CHANGED"
-        yield Mismatch(kind, path, f"{READER} lacks the values {quoted(lost[:20])} of {WRITER}")
+        yield Mismatch(kind, path, f"{READER} lacks the enum values {quoted(lost[:20])} of {WRITER}")
 
 
 def _keeps_bound(keyword: str, reader: Subschema, writer: Guarantees) -> bool:

@@ -36,7 +36,7 @@ class JsonSchema(Schema):
             base = self._resource.id() or ""
             self._registry = _registry(resources, base, self._resource)
         except (ValueError, TypeError, AttributeError) as error:
-            raise invalid_at("#", f"an id or an anchor is invalid: {shortened(str(error))}") from None
+            raise invalid_at("#", f"an $id or $anchor of the JSON schema is invalid: {shortened(str(error))}") from None
         self._nodes = build_graph(self.document, self._registry.resolver(base), checked)
         self.root = self._nodes[0]
         self.text = write_json(self.document)
@@ -51,7 +51,8 @@ class JsonSchema(Schema):
         for node in self._nodes:
             for pattern in patterns_of(node):
                 if not runs_in_python(pattern):
-                    raise invalid_at(node.pointer, f"the pattern {quoted(pattern)} has syntax that Python cannot run")
+                    problem = "has regular expression syntax that Python cannot run, so logctl cannot validate values"
+                    raise invalid_at(node.pointer, f"the pattern {quoted(pattern)} {problem}")
         return self.draft.validator(self.document, registry=self._registry)
 
     def differences(self, writer: Self) -> Sequence[Mismatch]:

@@ -116,7 +116,7 @@ class _Rules:
             return found
         key = min(failures, key=lambda key: _distance(failures[key]))
         closest = yield from below(f"/{demand.keyword}/{key}", branches[key], writer)
-        problem = f"no branch of {demand.keyword} in {READER} accepts all that {WRITER} allows"
+        problem = f"no branch of {demand.keyword} in {READER} accepts all values that {WRITER} allows"
         return [Mismatch("COMBINED_TYPE_SUBSCHEMAS_CHANGED", "", problem), *closest]
 
     def _likely_branches(self, demand: _Demand, writer: Guarantees) -> list[int]:
@@ -164,7 +164,7 @@ class _Rules:
             if node := reader.one(keyword):
                 written = [inner for part in same for inner in part.named(keyword).values()]
                 found += yield from below(f"/{keyword}", node, self.workspace.guarantees(written, writer.parts))
-        problem = f"{READER} has a condition that {WRITER} does not have"
+        problem = f"{READER} has an if/then/else condition that {WRITER} does not have"
         return [Mismatch("CONDITION_CHANGED", "/if", problem)] if found and not same else found
 
     def _property_names(self, reader: Subschema, writer: Guarantees) -> Steps:
@@ -192,7 +192,8 @@ class _Rules:
                 and self.workspace.equal(node, written)
             ):
                 return []
-        return [Mismatch("CONTAINS_CHANGED", "/contains", f"{READER} requires items that {WRITER} does not require")]
+        problem = f"{READER} requires the array to contain items that {WRITER} does not require"
+        return [Mismatch("CONTAINS_CHANGED", "/contains", problem)]
 
     def _undecidable(self, reader: Subschema, writer: Guarantees) -> list[Mismatch]:
         """Keywords that are safe only if the writer has the same subschema, which `_is_repeated` has ruled out."""
@@ -203,7 +204,7 @@ class _Rules:
             applying = {"unevaluatedProperties": "object", "unevaluatedItems": "array"}
             restricting = [key for key in applying if (node := reader.one(key)) and node.source is not True]
             keywords += [key for key in restricting if applying[key] in writer.types]
-        problem = f"a schema with this keyword differs between {READER} and {WRITER}, which cannot be proved safe"
+        problem = f"the subschema with this keyword differs in {READER} and {WRITER}, and may be incompatible"
         return [Mismatch("SCHEMA_CHANGED", f"/{keyword}", problem) for keyword in keywords]
 
 

@@ -72,7 +72,7 @@ def _compile_descriptor(text: str, references: Mapping[str, Schema]) -> list[Fil
         file.name = importing.name
         files.append(file)
         source = _source(files)
-        check_size(source, "the descriptor as text")
+        check_size(source, "the schema, converted from its Protobuf file descriptor to .proto text,")
         return compile_source(source, references)
     except InvalidSchema as error:
         # The line is one of a text that the sender has never seen.
@@ -89,7 +89,8 @@ def _decode(text: str) -> FileDescriptorProto:
     if file.syntax not in ("", "proto2", "proto3"):
         raise InvalidSchema(f"the file descriptor has the syntax {shortened(str(file.syntax))}; use proto2 or proto3")
     if any(len(name) > 2 * MAX_NAME_LENGTH for name, _ in messages_of(file)):
-        raise InvalidSchema(f"in the file descriptor: a full name is longer than {MAX_NAME_LENGTH} characters")
+        problem = f"the fully qualified name of a Protobuf message is longer than {MAX_NAME_LENGTH} characters"
+        raise InvalidSchema(f"in the file descriptor: {problem}")
     return file
 
 
@@ -98,5 +99,5 @@ def _source(files: list[FileDescriptorProto]) -> str:
     try:
         return ProtoPrinter(files, OptionReader(files), normalize=False).text()
     except (LookupError, ValueError, TypeError) as error:
-        problem = f"a map, a group or a name has no form in .proto text: {shortened(str(error))}"
+        problem = f"a map field, a group field or a name is not valid in .proto text: {shortened(str(error))}"
         raise InvalidSchema(f"in the file descriptor: {problem}") from None

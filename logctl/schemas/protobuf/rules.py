@@ -83,7 +83,7 @@ class _Comparison:
             if counterpart in reader.own:
                 self._add(counterpart, name, writer.local_name(name))
             else:
-                problem = f"the message of {WRITER} is missing in {READER}"
+                problem = f"this message type is in {WRITER}, but is missing in {READER}"
                 yield Mismatch("MESSAGE_REMOVED", writer.local_name(name), problem)
         for read, written, path in self.pending:
             yield from self._fields(read, written, path)
@@ -138,7 +138,7 @@ class _Comparison:
                 existed = any(was_in[number] for number in numbers)
                 kind = "FIELD_MOVED_TO_EXISTING_ONEOF" if existed else "MULTIPLE_FIELDS_MOVED_TO_ONEOF"
                 names = ", ".join(read[number].name for number in numbers[:10])
-                problem = f"{READER} keeps only one of the fields {names}, and {WRITER} may set several"
+                problem = f"the fields {names} share a oneof in {READER}, but {WRITER} may set several of them at once"
                 yield Mismatch(kind, f"{path}.{oneof}", problem)
         kept = {*members, *(was_in[number] for numbers in members.values() for number in numbers)} - {""}
         for number, field in written.items():

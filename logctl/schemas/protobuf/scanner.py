@@ -87,7 +87,7 @@ class _Scanner:
         else:
             self.dots = 0 if token in "=;,:" else self.dots + token.count(".")
             if len(token) > MAX_NAME_LENGTH:
-                raise self.invalid(f"a name is longer than {MAX_NAME_LENGTH} characters")
+                raise self.invalid(f"a Protobuf identifier or number is longer than {MAX_NAME_LENGTH} characters")
         if self.depth + self.dots > MAX_DEPTH:
             raise self.invalid(f"the schema is nested deeper than {MAX_DEPTH} levels")
         if token in "{};":
@@ -104,7 +104,7 @@ class _Scanner:
             try:
                 _unquoted(literal).decode()
             except UnicodeDecodeError:
-                raise self.invalid("a string other than a field's default is not UTF-8") from None
+                raise self.invalid("a string is not valid UTF-8; only a field's default may hold other bytes") from None
 
     def _end_statement(self, end: str) -> None:
         words, self.statement = self.statement or [""], []
@@ -118,7 +118,8 @@ class _Scanner:
             longest = max((len(word) for word in words if word.isidentifier()), default=0)
             self.blocks.append(_Block(self.blocks[-1].name_length + longest))
             if self.blocks[-1].name_length > MAX_NAME_LENGTH:
-                raise self.invalid(f"a full name is longer than {MAX_NAME_LENGTH} characters")
+                subject = "the fully qualified name of a Protobuf message, enum or other declaration"
+                raise self.invalid(f"{subject} is longer than {MAX_NAME_LENGTH} characters")
         elif end == "}" and len(self.blocks) > 1:
             self._check_ranges(self.blocks.pop().ranges)
 
@@ -132,14 +133,14 @@ class _Scanner:
             (self.types, MAX_TYPES, "types"),
             (self.statements, MAX_STATEMENTS, "statements"),
             (block.members, MAX_MEMBERS, "statements in one block"),
-            (self.scope_bytes, MAX_SCOPE_BYTES, "bytes of full names"),
+            (self.scope_bytes, MAX_SCOPE_BYTES, "bytes of fully qualified names in total"),
         ):
             if count > limit:
                 raise self.invalid(f"the schema has more than {limit} {noun}")
 
     def _top_level(self, words: list[str]) -> None:
         if words[0] == "edition":
-            raise self.invalid('editions are not supported; use syntax = "proto2" or "proto3"')
+            raise self.invalid('Protobuf editions are not supported; use syntax = "proto2" or "proto3"')
         if words[0] == "package":
             self.blocks[0].name_length = sum(map(len, words[1:]))
         if words[0] == "import":
@@ -150,18 +151,20 @@ class _Scanner:
         ranges = self.blocks[-1].ranges
         numbers, _, options = " ".join(words[1:]).partition(" [")
         if options and numbers.count(" , ") >= MAX_RANGES_WITH_OPTIONS:
-            raise self.invalid(f"more than {MAX_RANGES_WITH_OPTIONS} ranges share their options")
+            problem = f"lists more than {MAX_RANGES_WITH_OPTIONS} ranges of field numbers"
+            raise self.invalid(f"the {words[0]} statement has options and {problem}")
         for item in numbers.split(" , "):
             if found := _RANGE.match(item):
                 first = _number(found[1], found[2])
                 ranges.append((first, _number(found[3], found[4]) if found[4] else first))
         if len(ranges) > MAX_RANGES:
-            raise self.invalid(f"a type has more than {MAX_RANGES} reserved and extension ranges")
+            raise self.invalid(f"a Protobuf message or enum has more than {MAX_RANGES} reserved and extension ranges")
 
     def _check_ranges(self, ranges: list[tuple[float, float]]) -> None:
         for (_, last), (first, _) in pairwise(sorted(ranges)):
             if first <= last:
-                raise self.invalid(f"the type that ends here has the number {shortened(str(first))} in two ranges")
+                problem = "two reserved or extension ranges of a Protobuf message or enum overlap"
+                raise self.invalid(f"{problem} at number {shortened(str(first))}")
 
 
 def _number(minus: str | None, digits: str) -> float:

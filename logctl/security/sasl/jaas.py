@@ -64,7 +64,7 @@ def parse_file(text: str, source: str, section: str) -> list[Jaas]:
             start = at + 1
         elif tokens[at] == ("}", False) and at == start:
             return modules
-    raise UsageError(f"{section} in {source} is not closed", "end each JAAS section with };")
+    raise UsageError(f"the JAAS section {section} in {source} is not closed", "end each JAAS section with };")
 
 
 def _module(tokens: list[tuple[str, bool]], source: str) -> Jaas:

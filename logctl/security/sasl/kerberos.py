@@ -26,7 +26,7 @@ try:
 except ImportError:
     raise UsageError(
         "Kerberos needs the package gssapi, which is not installed",
-        f"run: {install_command('gssapi')} (needs the headers of Kerberos, libkrb5-dev)",
+        f"run: {install_command('gssapi')} (the build needs the Kerberos headers; on Debian: libkrb5-dev)",
     ) from None
 
 _NO_SECURITY_LAYER: Final = b"\1\0\0\0"

@@ -42,7 +42,7 @@ class OAuthLogin:
     refusal_hint = "compare the token's issuer, audience and expiry with the broker's sasl.oauthbearer settings"
 
     def __init__(self, source: TokenSource, extensions: Mapping[str, str]) -> None:
-        self.user = "the bearer of the token"
+        self.user = "the holder of the OAuth token"
         self._source = source
         self._extensions = extensions
         self._token = Secret("")

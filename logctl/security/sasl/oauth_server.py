@@ -61,7 +61,7 @@ class JwtValidator(NamedTuple):
     def _key_of(self, token: Any) -> jwk.Key:
         key = self.keys.find(token.headers().get("kid"))
         if key is None:
-            raise LoginFailed("the token is signed with an unknown key")
+            raise LoginFailed("the token is signed with a key that is not in the identity provider's key set (JWKS)")
         return key
 
 

@@ -83,7 +83,7 @@ class ScramDialogue:
                 "more",
             )
         if not 0 < iterations <= MOST_ITERATIONS:
-            raise _not_scram(f"the server asks for {fields.get('i')} iterations")
+            raise _not_scram(f"the server's iteration count {fields.get('i')} is not between 1 and {MOST_ITERATIONS}")
         salted = _salted(self._hash, self._password, salt, iterations)
         client_key = self._hmac(salted, b"Client Key")
         without_proof = f"c={base64.b64encode(_GS2.encode()).decode()},r={nonce}"

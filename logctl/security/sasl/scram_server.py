@@ -60,7 +60,7 @@ class ScramServer:
             raise ValueError("malformed first SCRAM message")
         user = _name(found["user"])
         if found["acting_as"] and _name(found["acting_as"]) != user:
-            raise ValueError("the authorization id names another user")
+            raise ValueError("the SCRAM authorization id differs from the user name")
         self._header = found["header"]
         self._credential = self._find(user, TOKEN_EXTENSION in found["extensions"].split(",")) or self._invented(user)
         self._client_nonce, self._nonce = found["nonce"], found["nonce"] + self._nonce
@@ -73,9 +73,9 @@ class ScramServer:
         found = _FINAL.fullmatch(text)
         # librdkafka before 2.6.1 repeats its own nonce in front. Both are there, so the message is no older one.
         if found is None or found["nonce"] not in (self._nonce, self._client_nonce + self._nonce):
-            raise ValueError("the final SCRAM message does not belong to this exchange")
+            raise ValueError("the final SCRAM message is malformed or has the wrong nonce")
         if base64.b64decode(found["header"], validate=True) != self._header.encode():
-            raise ValueError("the GS2 header differs from the first SCRAM message")
+            raise ValueError("the first and the final SCRAM message have different GS2 headers")
         message = f"{self._transcript},{found['without_proof']}".encode()
         signature = hmac.digest(credential.stored_key, message, self._hash)
         proof = base64.b64decode(found["proof"], validate=True)
@@ -95,5 +95,5 @@ class ScramServer:
 def _name(text: str) -> str:
     """A name with commas and equals signs in their place."""
     if re.search("=(?!2C|3D)", text):
-        raise ValueError("the user name has an unescaped equals sign")
+        raise ValueError("the SCRAM user name has an unescaped equals sign")
     return text.replace("=2C", ",").replace("=3D", "=")

@@ -26,17 +26,17 @@ def unpack(archive: Path, folder: Path, max_bytes: int = MAX_BYTES) -> None:
         for number, (name, content) in enumerate(_files(archive)):
             path = PurePosixPath(name)
             if path.is_absolute() or ".." in path.parts or not path.parts:
-                raise _refused(archive, f"the entry {name!r} leads out of the plugin's folder")
+                raise _refused(archive, f"the archive entry {name!r} points outside the plugin's folder")
             if number == MAX_FILES:
-                raise _refused(archive, f"it has more than {MAX_FILES:,} files")
+                raise _refused(archive, f"the archive has more than {MAX_FILES:,} files")
             (folder / path).parent.mkdir(parents=True, exist_ok=True)
             with open(folder / path, "wb") as file:
                 while block := content.read(_BLOCK_BYTES):
                     if (left_bytes := left_bytes - len(block)) < 0:
-                        raise _refused(archive, f"it unpacks to more than {max_bytes >> 20:,} MiB")
+                        raise _refused(archive, f"the archive unpacks to more than {max_bytes >> 20:,} MiB")
                     file.write(block)
     except _DAMAGED:
-        raise _refused(archive, "it is not a zip or tar archive, or is damaged or encrypted") from None
+        raise _refused(archive, "the file is not a zip or tar archive, or is damaged or encrypted") from None
 
 
 def _files(archive: Path) -> Iterator[tuple[str, IO[bytes]]]:
@@ -50,14 +50,14 @@ def _tar_files(archive: Path) -> Iterator[tuple[str, IO[bytes]]]:
             if member.isfile() and (content := tar.extractfile(member)):
                 yield member.name, content
             elif not member.isdir():
-                raise _refused(archive, f"the entry {member.name!r} is a link or a device")
+                raise _refused(archive, f"the archive entry {member.name!r} is a link or a device")
 
 
 def _zip_files(archive: Path) -> Iterator[tuple[str, IO[bytes]]]:
     with zipfile.ZipFile(archive) as zipped:
         for member in zipped.infolist():
             if stat.S_ISLNK(member.external_attr >> 16):
-                raise _refused(archive, f"the entry {member.filename!r} is a link or a device")
+                raise _refused(archive, f"the archive entry {member.filename!r} is a link or a device")
             if not member.is_dir():
                 with zipped.open(member) as content:
                     yield member.filename, content

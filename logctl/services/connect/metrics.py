@@ -22,5 +22,5 @@ class ConnectMetrics(JvmMetrics):
             connectors.add(1, name, status["connector"]["state"].lower())
             for task in status["tasks"]:
                 tasks.add(1, name, int(task["id"]), task["state"].lower())
-        count = Family("logctl_connect_connectors", "gauge", "Connectors of the worker's group.").add(len(document))
-        return [count, connectors, tasks]
+        count = Family("logctl_connect_connectors", "gauge", "Number of connectors in the Connect worker's group.")
+        return [count.add(len(document)), connectors, tasks]

@@ -74,7 +74,7 @@ def plugins_home(named: Path | None = None) -> Path:
     home = (named or folders.data_home() / "connect-plugins").absolute()
     if "," in str(home):
         raise UsageError(
-            f"the plugin folder {home} has a comma in its name, which separates folders in plugin.path",
+            f"the plugin folder {home} has a comma in its path, but commas separate the folders in plugin.path",
             "choose another folder with --plugins DIR",
         )
     return home
@@ -85,7 +85,7 @@ def plugin_source(text: str, name: str | None = None, repository: str | None = N
     if repository is not None and not re.fullmatch(r"(https?|file):/[^\s@]+", repository):
         raise UsageError(
             "--repository must be an https:, http: or file: URL without a login",
-            "put a login into Maven's settings.xml, for the server id logctl",
+            "put the repository's login into Maven's settings.xml, under the server id logctl",
         )
     if text in SHORT_NAMES:
         source = PluginSource(text, SHORT_NAMES[text], repository=repository)
@@ -94,7 +94,8 @@ def plugin_source(text: str, name: str | None = None, repository: str | None = N
     elif not Path(text).is_file():
         raise UsageError(
             f"{text} is neither a file, nor a known plugin, nor Maven coordinates",
-            f"give an archive, one of {', '.join(SHORT_NAMES)}, or GROUP:ARTIFACT:VERSION[:PACKAGING[:CLASSIFIER]]",
+            f"give an archive file, a known plugin ({', '.join(SHORT_NAMES)}), or "
+            "GROUP:ARTIFACT:VERSION[:PACKAGING[:CLASSIFIER]]",
         )
     elif repository is not None:
         raise UsageError(
@@ -138,7 +139,9 @@ def install_plugin(home: Path, source: PluginSource, progress: Progress | None =
     folder = home / source.name
     with _changing(home) as staging:
         if folder.exists() and not (folder / _DESCRIPTION).exists():
-            raise UsageError(f"{folder} exists, and was not installed by logctl", "choose another --name")
+            raise UsageError(
+                f"the plugin folder {folder} exists, and was not installed by logctl", "choose another --name"
+            )
         new = staging / "new"
         _gather(source, new / "files", staging, progress)
         classes = _classes(source, new / "files")
@@ -197,7 +200,7 @@ def _download(source: PluginSource, folder: Path, progress: Progress | None) -> 
 def _classes(source: PluginSource, files: Path) -> list[str]:
     jars = [path for path in files.rglob("*.jar") if path.is_file() and not path.name.startswith("._")]
     if not jars:
-        raise UsageError(f"cannot install {source.origin}: it contains no jar", "nothing was installed")
+        raise UsageError(f"cannot install {source.origin}: the plugin contains no jar", "nothing was installed")
     return sorted({name for jar in jars for name in _classes_in(source, jar)})
 
 

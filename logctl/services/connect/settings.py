@@ -42,7 +42,9 @@ def listeners_in(settings: Mapping[str, str], name: str = "listeners") -> list[R
     for text in filter(None, map(str.strip, settings.get(name, "").split(","))):
         match = _LISTENER.fullmatch(text)
         if match is None or int(match[4]) > 65535:
-            raise UsageError(f"{name}: {text!r} is not a listener", "write it like http://127.0.0.1:8083")
+            raise UsageError(
+                f"{name}: {text!r} is not a valid listener URL", "write the URL like http://127.0.0.1:8083"
+            )
         listeners.append(RestListener(match[1].lower(), match[2] or match[3], int(match[4])))
     return listeners
 

@@ -32,7 +32,7 @@ class TopicWatch:
         lost = {topic.name: loss for topic in topics if (loss := self._loss(topic))}
         present = [Entity("topic", topic.name) for topic in topics if not topic.error_code]
         uncompacted = {
-            entity.name: f"has {_POLICY}={config.value}, and is no longer only compacted"
+            entity.name: f"has {_POLICY}={config.value}, but Connect needs {_POLICY}=compact"
             for entity, configs in describe_each(cluster, present, deadline, [_POLICY]).answers.items()
             for config in configs
             if config.name == _POLICY and {policy.strip() for policy in (config.value or "").split(",")} != {"compact"}
@@ -53,6 +53,9 @@ class TopicWatch:
     def _advice(self, uncompacted: list[str], *, is_lost: bool) -> str:
         steps = [f"run `logctl config set --topic {name} {_POLICY}=compact`" for name in uncompacted]
         if is_lost:
-            steps.append("restart the worker, apply the file with its secrets filled in, and check the offsets")
+            steps.append(
+                "restart the worker, apply connectors.yaml with its secrets filled in, and check the connectors' "
+                "offsets"
+            )
         export = f"logctl connector export --connect {self._url} > connectors.yaml"
         return f"export the connectors at once, before the worker restarts: `{export}`; then {', then '.join(steps)}"

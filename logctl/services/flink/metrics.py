@@ -19,7 +19,7 @@ class FlinkMetrics(JvmMetrics):
     def status_families(self, document: Any) -> list[Family]:
         counts = Counter(dict.fromkeys(_USUAL_STATES, 0))
         counts.update(job["status"].lower() for job in document["jobs"])
-        jobs = Family("logctl_flink_jobs", "gauge", "Jobs that the JobManager lists.", ("state",))
+        jobs = Family("logctl_flink_jobs", "gauge", "Flink jobs that the JobManager lists, by state.", ("state",))
         for state, count in counts.items():
             jobs.add(count, state)
         return [jobs]

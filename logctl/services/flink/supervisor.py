@@ -84,7 +84,7 @@ def parse_flink_settings(pairs: Sequence[str]) -> dict[str, str]:
     settings = {}
     for name, equals, value in (pair.partition("=") for pair in pairs):
         if not equals or not _SETTING_NAME.fullmatch(name):
-            raise UsageError(f"-c {name!r} is not a setting", "write it like parallelism.default=2")
+            raise UsageError(f"-c {name!r} does not have the form name=value", "example: -c parallelism.default=2")
         if name in _LISTENERS or name in ("rest.port", "execution.target") or name.startswith("sql-gateway.endpoint."):
             raise UsageError(
                 f"the setting {name} cannot be changed: a local Flink has no login, and listens on loopback only",
@@ -137,8 +137,8 @@ def run_flink(service: Service, setup: FlinkSetup) -> None:
         setup = setup._replace(port=jvm.port or setup.port)
         pause_s = 1.0 if time.monotonic() - begun_s > _STABLE_S else min(_MAX_PAUSE_S, pause_s * 2)
         service.not_ready()
-        service.report_problem(Problem(f"Flink's JVM ended: {cause}", "the JVM is restarted, without its jobs"))
-        service.log("restart", f"Flink's JVM ended ({cause}); restarting it in {pause_s:g} s, without its jobs")
+        service.report_problem(Problem(f"Flink's JVM ended: {cause}", "logctl restarts the JVM; its jobs are lost"))
+        service.log("restart", f"Flink's JVM ended ({cause}); its jobs are lost; restarting in {pause_s:g} s")
         service.stopping.wait(pause_s)
 
 

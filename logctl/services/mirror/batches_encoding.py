@@ -56,7 +56,7 @@ def read_rows(headers: Sequence[BatchHeader], payloads: Sequence[memoryview], si
     ascends[columns.first_rows] = columns.delta[columns.first_rows] >= 0
     ascends &= data[columns.tail] & 1 == 0  # the sign of the offset delta
     if not ascends.all() or (columns.delta > columns.of_batches([one.last_offset_delta for one in headers])).any():
-        raise InvalidRecord("The offsets of the records do not ascend within the range of their batch")
+        raise InvalidRecord("The record offsets in a batch do not ascend, or lie outside the batch's offset range")
     offsets = columns.of_batches([header.base_offset for header in headers]) + columns.delta
     timestamps_ms = columns.of_batches([header.base_timestamp for header in headers]) + columns.since
     if any(is_appended := [header.has_log_append_time for header in headers]):

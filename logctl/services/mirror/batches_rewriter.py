@@ -144,7 +144,9 @@ class BatchRewriter:
         try:
             payload = compression.decompress(own_codec, batch[HEADER_BYTES:])
             if not 0 < header.count * _SMALLEST_RECORD_BYTES <= len(payload):
-                raise InvalidRecord(f"The batch claims {header.count} records in {len(payload)} bytes")
+                raise InvalidRecord(
+                    f"The batch header counts {header.count} records, which is impossible for {len(payload)} bytes"
+                )
         except WireError as error:
             rewrite.fail_to_decode(header, error)
             return

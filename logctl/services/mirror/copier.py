@@ -138,7 +138,7 @@ class Copier:
         """Read, write and commit as far as that is due. Raises CopierLost, and another LogctlError if the target
         refuses the transactional id or the state topics."""
         if not self._is_started:
-            raise CopierLost("the copier has no producer epoch")
+            raise CopierLost("the mirror's transactional producer is not initialized on the target")
         with self._halting():
             self._take_results()
             if self._commit_wait_s() <= 0 and not self._end_transaction():
@@ -400,7 +400,7 @@ class Copier:
     def _abort(self) -> None:
         if not self._can_abort():
             problem = self._writer.lanes_in_doubt[0].problem
-            raise CopierLost(f"target cluster: the outcome of a write is unknown: {problem}")
+            raise CopierLost(f"target cluster: the outcome of a write by the mirror is unknown: {problem}")
         self._transaction.end(commit=False)
         in_doubt = [lane for lane in self._writer.lanes_in_doubt if isinstance(lane, CopiedPartition)]
         parts = list(self._changed.union(in_doubt))

@@ -108,7 +108,7 @@ class CopyWorker:
         except LogctlError as error:
             self.failures += not lifetime.cancelled
             if isinstance(error, CopierLost) and self.started is not None:
-                self._service.log("copy", f"Copying starts again from the stored positions: {error.message}")
+                self._service.log("copy", f"Copying restarts from the last committed offsets: {error.message}")
             elif not lifetime.cancelled:
                 self.error = error
             return False
@@ -127,7 +127,7 @@ class CopyWorker:
         partitions = _owned(published, assignment)
         copier.start(partitions, self._first_positions(target, lifetime), lifetime)
         self.started, self.error = assignment, None
-        share = f"slot {assignment.slot}, instances: {len(assignment.members)}"
+        share = f"this instance has slot {assignment.slot}; mirror instances: {len(assignment.members)}"
         self._service.log("copy", f"Copying {len(partitions)} of {len(published.copied())} partitions ({share})")
         seen = None
         while not lifetime.cancelled and self._assignment() is assignment:

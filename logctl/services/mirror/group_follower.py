@@ -64,7 +64,8 @@ class GroupFollower:
         try:
             self._source.refresh(deadline.at_most(min(_SOURCE_PROBE_S, deadline.left_s / 2)))
         except LogctlError as error:
-            errors.append(type(error)(f"the groups of the source cannot be read: {error.message}", error.hint))
+            message = f"the consumer groups of the source cluster cannot be read: {error.message}"
+            errors.append(type(error)(message, error.hint))
             has_source = False
         self.plan = self._sync.plan(deadline, use_source=has_source)
         self.unmoved = unmoved_groups(self.plan.translations, is_copied=False)

@@ -177,7 +177,7 @@ class MirrorMembership:
     def _assign(self, cluster: Cluster, members: Iterable[Any], deadline: Deadline) -> list[SyncGroupRequestAssignment]:
         ordered = sorted((member.group_instance_id or member.member_id, member.member_id) for member in members)
         if fence_slots(cluster, self._mirror, deadline).definition is None:
-            raise OperationFailed(f"the target does not show the state of mirror {self._mirror} yet")
+            raise OperationFailed(f"the stored state of mirror {self._mirror} is not visible on the target yet")
         ControlWriter(cluster, self._mirror).write_slots(range(min(len(ordered), MAX_SLOTS)), deadline)
         instances = [instance for instance, _ in ordered]
         return [
@@ -192,4 +192,5 @@ class MirrorMembership:
             fields = json.loads(assignment)
             return fields["slot"], tuple(fields["members"])
         except (ValueError, KeyError, TypeError):
-            raise OperationFailed(f"group {self._group} has given this instance no readable assignment") from None
+            message = f"this mirror instance cannot parse its assignment from group {self._group}"
+            raise OperationFailed(message) from None

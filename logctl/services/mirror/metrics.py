@@ -59,28 +59,31 @@ class MirrorMetrics(ServiceMetrics):
         is_standby = assignment is not None and assignment.slot is None  # its last copier's errors are outdated
         is_copying = any(seen.is_copying for seen in progress.partitions.values())
         sides = {} if is_standby or is_copying else {"source": progress.source_away, "target": progress.target_away}
-        found = [f"the {side} does not answer: {cause}" for side, cause in sides.items() if cause]
+        found = [f"the {side} cluster does not answer: {cause}" for side, cause in sides.items() if cause]
         found += [problem.problem for problem in self._problems() if problem.area == "instance"]
         return found[0] if found else ""
 
     def families(self) -> Iterator[Family]:
         assignment, progress = self._assignment(), self._worker.progress()
-        yield self._single("records_total", "counter", "Records copied and committed.", progress.records)
-        yield self._single("bytes_total", "counter", "Bytes of the batches copied and committed.", progress.size_bytes)
-        yield self._single("errors_total", "counter", "Times that an error ended the copying.", self._worker.failures)
+        yield self._single("records_total", "counter", "Records committed on the target cluster.", progress.records)
+        yield self._single("bytes_total", "counter", "Bytes committed on the target cluster.", progress.size_bytes)
+        yield self._single("errors_total", "counter", "Errors that interrupted copying.", self._worker.failures)
         if assignment is None:
             return
-        yield self._single("leader", "gauge", "1 while this instance follows topics and groups.", assignment.is_leader)
+        yield self._single(
+            "leader", "gauge", "1 while this mirror instance is the leader, which synchronizes topics and groups.",
+            assignment.is_leader,
+        )  # fmt: skip
         areas = Counter(dict.fromkeys(_AREAS, 0))
         areas.update(problem.area for problem in self._problems())
         yield Family(
-            "logctl_mirror_problems", "gauge", "Problems that `mirror status` lists.", ("mirror", "area"),
+            "logctl_mirror_problems", "gauge", "Problems that `logctl mirror status` lists.", ("mirror", "area"),
             [((self._mirror, area), count) for area, count in areas.items()],
         )  # fmt: skip
         owned = self._owned(assignment, progress)
         commits_ms = [seen.position.updated_ms for seen in owned.values() if seen.position is not None]
         last_s = max(commits_ms) / 1000 if max(commits_ms, default=-1) >= 0 else None
-        yield self._single("last_commit_timestamp_seconds", "gauge", "Time of the last commit, since 1970.", last_s)
+        yield self._single("last_commit_timestamp_seconds", "gauge", "Unix time of the mirror's last commit.", last_s)
         yield from _partition_families(self._mirror, owned)
 
     def fetch_families(self, deadline: Deadline) -> Iterator[Family]:
@@ -142,8 +145,10 @@ def _of_topics(partitions: Mapping[TopicPartition, CopiedProgress]) -> dict[str,
 
 
 def _partition_families(mirror: str, partitions: Mapping[TopicPartition, CopiedProgress]) -> list[Family]:
-    owned = Family("logctl_mirror_partitions", "gauge", "Partitions that this instance owns.", _TOPIC)
-    stopped = Family("logctl_mirror_stopped_partitions", "gauge", "Partitions whose copy has stopped.", _TOPIC)
+    owned = Family("logctl_mirror_partitions", "gauge", "Partitions assigned to this mirror instance.", _TOPIC)
+    stopped = Family(
+        "logctl_mirror_stopped_partitions", "gauge", "Partitions that the mirror stopped copying after a fault.", _TOPIC
+    )
     for topic, of_topic in _of_topics(partitions).items():
         owned.add(len(of_topic), mirror, topic)
         stopped.add(sum(seen.stop is not None for seen in of_topic), mirror, topic)
@@ -152,8 +157,8 @@ def _partition_families(mirror: str, partitions: Mapping[TopicPartition, CopiedP
 
 def lag_families(mirror: str, partitions: Mapping[TopicPartition, CopiedProgress], time_ms: int) -> list[Family]:
     """As in `mirror status`, a topic has no lag while the lag of one of its partitions is unknown."""
-    offsets = Family("logctl_mirror_lag_offsets", "gauge", "Offsets of the source that are not copied.", _TOPIC)
-    seconds = Family("logctl_mirror_lag_seconds", "gauge", "Age of the oldest record that is not copied.", _TOPIC)
+    offsets = Family("logctl_mirror_lag_offsets", "gauge", "Number of source offsets not yet copied.", _TOPIC)
+    seconds = Family("logctl_mirror_lag_seconds", "gauge", "Age of the oldest source record not yet copied.", _TOPIC)
     for topic, of_topic in _of_topics(partitions).items():
         lags = [lag for seen in of_topic if (lag := _lag(seen)) is not None]
         if len(lags) < len(of_topic):

@@ -156,7 +156,9 @@ class SourceCursor:
         for batch, header, is_read in batches_read(answer, check_batch):
             next_offset = header.base_offset + header.last_offset_delta + 1
             if header.last_offset_delta < 0 or (header.base_offset < self.offset and self.offset > since):
-                raise CorruptBatch(f"A record batch claims the offsets {header.base_offset} to {next_offset - 1}")
+                raise CorruptBatch(
+                    f"A record batch has the offsets {header.base_offset} to {next_offset - 1}, which are out of order"
+                )
             if next_offset <= since:
                 continue
             if next_offset > answer.high_watermark:
@@ -175,7 +177,7 @@ class SourceCursor:
         """Apache Kafka notes the high watermark before it reads the log, so a new batch may lie beyond it once. The
         checksum does not cover the base offset."""
         if high_watermark == self._exceeded_watermark:
-            raise CorruptBatch(f"A record batch claims the offset {header.last_offset}, beyond the end of the log")
+            raise CorruptBatch(f"A record batch ends at offset {header.last_offset}, beyond the end of the source log")
         self._exceeded_watermark = high_watermark
 
 

@@ -55,7 +55,7 @@ def truncated(partition: TopicPartition, position: CopyPosition, end_offset: int
     if is_exact:
         lost = f"{_offsets(end_offset, position.source_offset)}, which the mirror had read"
     else:
-        lost = f"records that the mirror had read; the logs differ from offset {end_offset} on, or from an earlier one"
+        lost = f"records that the mirror had read; the logs diverge at or before offset {end_offset}"
     return PartitionStop(
         StopCause.SOURCE_TRUNCATED,
         f"{_named(partition)} was truncated on the source and has lost {lost}",
@@ -68,8 +68,8 @@ def replaced(partition: TopicPartition, position: CopyPosition, offset: int) -> 
     """The last batch read is now another batch, which begins at `offset`."""
     return PartitionStop(
         StopCause.SOURCE_TRUNCATED,
-        f"{_named(partition)} has other records on the source than the mirror read there, as after a restore from a "
-        f"backup; the logs differ from offset {offset} on, or from an earlier one",
+        f"{_named(partition)} on the source no longer has the records that the mirror read, for example after a "
+        f"restore from a backup; the logs diverge at or before offset {offset}",
         f"{_resume(partition)} to continue at offset {offset}, without the source's new records below that offset; "
         "for a complete copy, delete the target topic first",
         _diverged(position, offset, is_exact=False),

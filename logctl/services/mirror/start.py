@@ -62,7 +62,7 @@ def explained(error: LogctlError, mirror: str) -> LogctlError:
 def refuse_failed_over(control: MirrorControl) -> None:
     if control.phase.is_failed_over:
         raise Declined(
-            f"mirror {control.name} has failed over, and copies nothing any more",
+            f"mirror {control.name} has failed over, and no longer copies records",
             "swap --from and --to to copy new records back; for a second migration, choose a new name with --mirror",
         )
 
@@ -102,7 +102,7 @@ def resolve_definition(
 def refuse_other_mirror(stored: MirrorDefinition, wanted: MirrorDefinition) -> None:
     """The stored positions hold only for one source and one naming of the copies. Raises UsageError."""
     name = stored.name
-    other_name = f"choose another name with --mirror, or forget the mirror with `logctl mirror delete {name}`"
+    other_name = f"choose another name with --mirror, or delete the mirror's state with `logctl mirror delete {name}`"
     if stored.source_cluster_id != wanted.source_cluster_id:
         raise UsageError(
             f"mirror {name} copies from cluster {stored.source_cluster_id} ({stored.source}), but {wanted.source} is "
@@ -111,9 +111,9 @@ def refuse_other_mirror(stored: MirrorDefinition, wanted: MirrorDefinition) -> N
         )
     if stored.target_topic("") != wanted.target_topic(""):
         prefix = stored.target_topic("")
-        naming = f"gives its copies the prefix {prefix!r}" if prefix else "keeps the names of topics"
+        naming = f"prefixes target topic names with {prefix!r}" if prefix else "keeps the source's topic names"
         same = f"give --prefix --source-alias {stored.source_alias}" if prefix else "leave out --prefix"
-        raise UsageError(f"mirror {name} {naming}, and that cannot be changed", f"{same}, or {other_name}")
+        raise UsageError(f"mirror {name} {naming}, and this naming cannot be changed", f"{same}, or {other_name}")
 
 
 def definition_changes(before: MirrorDefinition, after: MirrorDefinition) -> str:

@@ -71,7 +71,7 @@ def copy_once(service: Service, settings: MirrorSettings) -> PassResult:
         if not service.stopping.is_set():
             raise
         raise OperationFailed(
-            f"mirror {settings.requested.name} was stopped before it reached the source's ends",
+            f"mirror {settings.requested.name} was stopped before it reached the source's end offsets",
             "repeat the command to continue",
         ) from None
 
@@ -162,7 +162,7 @@ class MirrorSupervisor:
                     raise
                 if error.message != logged and not self._lifetime.cancelled:
                     logged = error.message
-                    self._service.log("waiting", f"Waiting for the source or the target: {logged}")
+                    self._service.log("waiting", f"Waiting for the source or the target cluster: {logged}")
             self._lifetime.pause(_RETRY_S)
         raise Cancelled(f"mirror {self._mirror} was stopped while it waited for a cluster")
 
@@ -183,12 +183,14 @@ class MirrorSupervisor:
             if control.definition is not None and (changes := definition_changes(control.definition, self._definition)):
                 self._service.log("definition", f"All instances of mirror {self._mirror} now use {changes}")
         if self._definition.reverses is not None:
-            self._service.log("definition", f"This mirror continues where mirror {self._definition.reverses} ended")
+            earlier = self._definition.reverses
+            message = f"This mirror copies in the opposite direction of mirror {earlier}, from where {earlier} ended"
+            self._service.log("definition", message)
 
     def _require_definition(self) -> None:
         """The broker that this connection asks may not have the new topics in its metadata yet."""
         if self._shared.control.definition is None:
-            raise OperationFailed(f"the target does not show the state of mirror {self._mirror} yet")
+            raise OperationFailed(f"the stored state of mirror {self._mirror} is not visible on the target yet")
         record_state_topics(self._target, self._shared.control, self._deadline())
 
     def _start_threads(self) -> None:
@@ -234,7 +236,7 @@ class MirrorSupervisor:
             self._changed.clear()
             self._turn(ends_on_refusal=not self._service.was_ready)
             if self._shared.control.phase.is_failed_over:
-                self._service.log("failover", f"Mirror {self._mirror} has failed over, and copies nothing any more")
+                self._service.log("failover", f"Mirror {self._mirror} has failed over, and no longer copies records")
                 return
             if not self._service.was_ready and self._has_started():
                 self._service.ready()
@@ -306,11 +308,11 @@ class MirrorSupervisor:
     def _adopt(self, stored: MirrorDefinition | None) -> None:
         """The definition of the instance that started last holds for all."""
         if stored is None:
-            raise Declined(f"the definition of mirror {self._mirror} was deleted", "start the mirror again")
+            raise Declined(f"the stored settings of mirror {self._mirror} were deleted", "start the mirror again")
         if stored != self._definition:
             refuse_other_mirror(stored, self._definition)
             if changes := definition_changes(self._definition, stored):
-                self._service.log("definition", f"Another instance has changed mirror {self._mirror} to {changes}")
+                self._service.log("definition", f"Another instance set options of mirror {self._mirror}: {changes}")
             self._definition = stored
 
     def _reassign(self) -> None:
@@ -319,9 +321,10 @@ class MirrorSupervisor:
         if (assignment := self._membership.assignment) is None:
             self._worker.is_idle.wait(min(_HANDOVER_S, self._settings.timing.session_timeout_s / 4))
         else:
-            role = "stands by" if assignment.slot is None else "leads" if assignment.is_leader else "copies"
+            active = "is the leader" if assignment.is_leader else "copies partitions"
+            role = "is a standby" if assignment.slot is None else active
             members = ", ".join(assignment.members)
-            self._service.log("group", f"Instance {assignment.instance} {role}; the instances are {members}")
+            self._service.log("group", f"Instance {assignment.instance} {role}; the mirror's instances are {members}")
         self._changed.set()
 
     def _may_move(self) -> bool:
@@ -346,9 +349,11 @@ class MirrorSupervisor:
 
     def _report_problem(self) -> None:
         """The gravest problem goes to `service list` and to the log."""
-        progress, waits = self._worker.progress(), "the mirror keeps trying"
+        progress, waits = self._worker.progress(), "the mirror retries automatically"
         sides = {"source": progress.source_away, "target": progress.target_away}
-        found = [Problem(f"the {side} does not answer: {cause}", waits) for side, cause in sides.items() if cause]
+        found = [
+            Problem(f"the {side} cluster does not answer: {cause}", waits) for side, cause in sides.items() if cause
+        ]
         if self._error is not None:
             found.append(Problem(self._error.message, explained(self._error, self._mirror).hint or waits))
         found += [Problem(one.problem, one.advice or waits) for one in self._problems() if one.area == "instance"]

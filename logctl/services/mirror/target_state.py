@@ -60,19 +60,19 @@ class StateWriter:
                 if isinstance(result, BatchRefused) and result.code in REFUSALS and result.lane is lane:
                     raise _state_refusal(lane.partition[0], result.code, result.message)
                 if isinstance(result, BatchRefused) or result.result.base_offset < 0:
-                    raise CopierLost(f"target cluster: the positions could not be stored: {result.lane.problem}")
+                    raise CopierLost(f"target cluster: the mirror could not store its progress: {result.lane.problem}")
                 offsets += range(result.result.base_offset, result.result.base_offset + result.batch.count)
                 deadline.renew()
             if any(self._cluster.client.throttled_s(broker.address) for broker in self._cluster.brokers.values()):
                 deadline.renew()
             if deadline.expired:
-                problem = lane.problem or f"{lane.partition[0]} did not acknowledge them {deadline.limit}"
-                raise CopierLost(f"target cluster: the positions could not be stored: {problem}")
+                problem = lane.problem or f"topic {lane.partition[0]} did not acknowledge the write {deadline.limit}"
+                raise CopierLost(f"target cluster: the mirror could not store its progress: {problem}")
         return offsets
 
 
 def _state_refusal(topic: str, code: int, message: str | None) -> LogctlError:
-    hint = "the mirror needs READ and WRITE on its state topics, and their settings as it created them"
+    hint = "grant the mirror's user READ and WRITE on the state topics, and undo any change to these topics' settings"
     return refusal(f"state topic {topic} on the target", code, message, hint)
 
 

@@ -11,9 +11,9 @@ from logctl.services.mirror.copier_partition import CopiedPartition
 from logctl.services.mirror.target_writer import RECORD_REFUSALS, BatchRefused
 from logctl.wire import errors
 
-_GOES_ON: Final = "the mirror then goes on by itself"
-_SETS_BACK: Final = "the mirror restores settings that were changed on the target"
-_CHECK_POLICY: Final = "check the source topic's cleanup.policy, which the copy follows (compaction needs keys)"
+_GOES_ON: Final = "copying then continues"
+_SETS_BACK: Final = "the mirror automatically reverts manual changes to the target topic's settings"
+_CHECK_POLICY: Final = "check the source topic's cleanup.policy, which the target inherits (compaction needs keys)"
 _REPAIRS: Final = {
     errors.MESSAGE_TOO_LARGE: (StopCause.RECORD_TOO_LARGE, "raise max.message.bytes of the target topic"),
     errors.RECORD_LIST_TOO_LARGE: (StopCause.RECORD_TOO_LARGE, "raise segment.bytes of the target topic"),
@@ -37,7 +37,7 @@ def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionSt
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",
-        f"stop the other writer; then run {_resume(part)} to keep these records and copy behind them{or_else}",
+        f"stop the other producer; then run {_resume(part)} to keep these records and append after them{or_else}",
         _at_end(part, end)._replace(target_only=part.position.target_only.joined(offset, end, end - offset)),
     )
 
@@ -46,18 +46,18 @@ def foreign_transaction(part: CopiedPartition, offset: int) -> PartitionStop:
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has an open transaction of another producer, with a record at offset {offset}",
-        "stop the other writer; the mirror goes on by itself if the transaction is aborted",
+        "stop the other producer; copying continues if the transaction is aborted",
     )
 
 
 def target_truncated(part: CopiedPartition, end: int) -> PartitionStop:
     copied_to = part.position.target_offset
-    detail = f"it ends at offset {end}" if end < copied_to else f"offset {copied_to - 1} now has other content"
+    detail = f"the log now ends at offset {end}" if end < copied_to else f"offset {copied_to - 1} now has other content"
     lost = part.position.source_only.joined(0, part.position.source_offset, copied_to - end if end < copied_to else end)
     return PartitionStop(
         StopCause.TARGET_TRUNCATED,
         f"{part.target_name} has lost copied records: the mirror had written up to offset {copied_to}, and {detail}",
-        f"run {_resume(part)} to go on without the lost records; for a complete copy, delete the target topic first",
+        f"run {_resume(part)} to continue without the lost records; for a complete copy, delete the target topic first",
         _at_end(part, end)._replace(source_only=lost),
     )
 
@@ -117,7 +117,7 @@ def refused_record(
     return PartitionStop(
         cause,
         f"{part.target_name} refuses {records} at source offset {batch.first_offset}: {_reason(refused)}",
-        f"{_SETS_BACK}; if the stop remains, {repair}, or run {_resume(part)} to skip {records}",
+        f"{_SETS_BACK}; if copying stays stopped, {repair}, or run {_resume(part)} to skip {records}",
         position.skipping_to(batch.next_offset, batch.source_epoch, batch.count),
     )
 

@@ -83,8 +83,8 @@ class TopicFollower:
 
     def _log_left_out(self, plan: TopicsPlan) -> None:
         """Each line is logged once."""
-        lines = {f"Topic {name} is left out: {reason}" for name, reason in plan.skipped.items()} | {
-            f"Setting {setting} of topic {name} is left out: {reason}"
+        lines = {f"Topic {name} is not mirrored: {reason}" for name, reason in plan.skipped.items()} | {
+            f"Setting {setting} of topic {name} is not mirrored: {reason}"
             for name, topic in plan.topics.items()
             for setting, reason in topic.settings.left_out.items()
         }

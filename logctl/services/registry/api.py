@@ -61,7 +61,8 @@ async def _with_id(registry: Registry, request: web.Request) -> list[Version]:
     schema_id = id_of(request)
     is_certain = schema_id in registry.state.by_id or await registry.store.refresh()
     if not is_certain and schema_id > registry.state.highest_id:  # clients retry after status 500, but not after 404
-        raise RegistryError(Code.STORE_FAILED, f"Schema {schema_id} is unknown here, and the topic cannot be read")
+        message = f"Schema {schema_id} is unknown to this registry instance, which cannot read the schemas topic"
+        raise RegistryError(Code.STORE_FAILED, message)
     return registry.state.with_id(schema_id)
 
 
@@ -154,7 +155,7 @@ async def referenced_by(registry: Registry, request: web.Request) -> Any:
 async def latest_with_metadata(registry: Registry, request: web.Request) -> Any:
     keys, values = request.query.getall("key", []), request.query.getall("value", [])
     if len(keys) != len(values):
-        raise RegistryError(Code.BAD_REQUEST, "Each key needs one value")
+        raise RegistryError(Code.BAD_REQUEST, "Each query parameter 'key' needs one query parameter 'value'")
     for version in reversed(registry.state.existing_versions(subject_of(request), flag(request, "deleted"))):
         metadata = json.loads(version.content.metadata or "{}")
         properties = metadata.get("properties") if isinstance(metadata, dict) else None
@@ -383,9 +384,9 @@ def _handler(registry: Registry, route: ApiRoute, forward: Forward | None) -> Ha
         except RegistryError as error:
             return error_response(error.status, error.code, error.message)
         except web.HTTPRequestEntityTooLarge:
-            return error_response(413, 413, f"The body is larger than the limit of {arguments.MAX_BODY_BYTES:,} bytes")
+            return error_response(413, 413, f"The request body exceeds the limit of {arguments.MAX_BODY_BYTES:,} bytes")
         except (ConnectionError, web.RequestPayloadError):
-            return error_response(400, 400, "The body was not received completely")
+            return error_response(400, 400, "The request body was not received completely")
         except Exception:
             _log.exception("%s %s failed", request.method, request.raw_path)
             return error_response(500, 500, "Internal error; see the registry's log")

@@ -99,7 +99,7 @@ def flag(request: web.Request, *names: str) -> bool:
 def wants_serialized(request: web.Request) -> bool:
     name = request.query.get("format", "")
     if name.lower() not in ("", "default", "serialized"):
-        raise RegistryError(Code.BAD_REQUEST, f"The format {name[:100]!r} is not supported; 'serialized' is")
+        raise RegistryError(Code.BAD_REQUEST, f"The format {name[:100]!r} is not supported; use format=serialized")
     return name.lower() == "serialized"
 
 
@@ -107,7 +107,8 @@ def page(request: web.Request, items: list[Item]) -> list[Item]:
     """A negative limit means no limit."""
     offset, limit = request.query.get("offset", "0"), request.query.get("limit", "-1")
     if not (_INTEGER.fullmatch(offset) and _INTEGER.fullmatch(limit)) or int(offset) < 0:
-        raise RegistryError(Code.BAD_REQUEST, "offset and limit must be whole numbers, and offset at least 0")
+        message = "The query parameters offset and limit must be whole numbers, and offset must be at least 0"
+        raise RegistryError(Code.BAD_REQUEST, message)
     return items[int(offset) :] if int(limit) < 0 else items[int(offset) : int(offset) + int(limit)]
 
 
@@ -118,7 +119,8 @@ async def registration_of(request: web.Request) -> Registration:
     subject, body = subject_of(request), await _body(request, (*_SCHEMA_FIELDS, *_RESPONSE_FIELDS))
     text, schema_type = body.get("schema"), body.get("schemaType") or "AVRO"
     if not isinstance(text, str) or not text or not isinstance(schema_type, str):
-        raise RegistryError(Code.INVALID_SCHEMA, "Invalid schema: schema and schemaType must be strings, and not empty")
+        message = "Invalid schema: the fields 'schema' and 'schemaType' must be non-empty strings"
+        raise RegistryError(Code.INVALID_SCHEMA, message)
     if len(text) > MAX_TEXT_BYTES:
         raise RegistryError(Code.SCHEMA_TOO_LARGE, f"The schema is larger than the limit of {MAX_TEXT_BYTES:,} bytes")
     if body.get("deleted"):
@@ -139,7 +141,7 @@ async def config_of(request: web.Request) -> dict[str, Any]:
     level, fields = body.get("compatibility", body.get("compatibilityLevel")), dict[str, Any]()
     if "normalize" in body:
         if not isinstance(body["normalize"], bool):
-            raise RegistryError(Code.UNPROCESSABLE, "normalize must be true or false")
+            raise RegistryError(Code.UNPROCESSABLE, "The field 'normalize' must be true or false")
         fields["normalize"] = body["normalize"]
     if level is not None or not fields:
         if not isinstance(level, str) or level.upper() not in LEVELS:
@@ -162,9 +164,9 @@ async def _body(request: web.Request, allowed: Collection[str]) -> dict[str, Any
     try:
         body = json.loads(await request.read(), parse_constant=_refuse_constant)
     except (ValueError, RecursionError) as error:
-        raise RegistryError(Code.BAD_REQUEST, f"The body is not valid JSON: {error}") from None
+        raise RegistryError(Code.BAD_REQUEST, f"The request body is not valid JSON: {error}") from None
     if not isinstance(body, dict):
-        raise RegistryError(Code.UNPROCESSABLE, "The body must be a JSON object")
+        raise RegistryError(Code.UNPROCESSABLE, "The request body must be a JSON object")
     for name, value in body.items():
         if name not in allowed and value:
             problem = "is not supported by this registry" if name in UNSUPPORTED_CONFIG else "is unknown"
@@ -180,14 +182,14 @@ def _number(body: Mapping[str, Any], name: str, code: Code) -> int | None:
     """Java clients send 0 or -1 for none."""
     value = body.get(name, 0)
     if value != -1 and not is_number(value):
-        raise RegistryError(code, f"The {name} must be a whole number from 1 to {MAX_NUMBER}")
+        raise RegistryError(code, f"The field {name!r} must be a whole number from 1 to {MAX_NUMBER}")
     return value if value > 0 else None
 
 
 def _object_field(body: Mapping[str, Any], name: str) -> str | None:
     value = body.get(name)
     if value is not None and (not isinstance(value, dict) or _is_deeper(value, MAX_METADATA_NESTING)):
-        message = f"Invalid schema: {name} must be an object of at most {MAX_METADATA_NESTING} levels"
+        message = f"Invalid schema: {name} must be a JSON object nested at most {MAX_METADATA_NESTING} levels deep"
         raise RegistryError(Code.INVALID_SCHEMA, message)
     return sorted_json(value)
 

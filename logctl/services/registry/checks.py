@@ -94,7 +94,10 @@ def stored_forms(sources: Sequence[UnparsedSchema]) -> list[TextDigests | None]:
 
 def problems(level: str, new: UnparsedSchema, earlier: Sequence[tuple[int, UnparsedSchema]]) -> list[str]:
     """Why the new schema is not compatible; empty if it is."""
-    old = [(number, _valid(source, f"Version {number} cannot be compared")) for number, source in earlier]
+    old = [
+        (number, _valid(source, f"Compatibility with the subject's version {number} cannot be checked"))
+        for number, source in earlier
+    ]
     found = incompatibilities(level, _valid(new, "Invalid schema"), old)
     messages = [f"{problem.kind}: {problem.message}" for problem in found[:_MAX_MESSAGES]]
     return messages + ([f"and {len(found) - _MAX_MESSAGES} more"] if len(found) > _MAX_MESSAGES else [])
@@ -112,7 +115,7 @@ def _valid(source: UnparsedSchema, prefix: str) -> Schema:
     except InvalidSchema as error:
         raise RegistryError(Code.INVALID_SCHEMA, f"{prefix}: {error.message}") from None
     except MissingLibrary as error:
-        raise RegistryError(Code.STORE_FAILED, f"The registry cannot parse this format: {error.message}") from None
+        raise RegistryError(Code.STORE_FAILED, f"The registry cannot parse this schema type: {error.message}") from None
 
 
 @lru_cache(maxsize=256)

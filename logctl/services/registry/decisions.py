@@ -32,6 +32,7 @@ UNSUPPORTED_CONFIG: Final = (
     "alias", "compatibilityGroup", "compatibilityPolicy", "defaultMetadata", "overrideMetadata", "defaultRuleSet",
     "overrideRuleSet", "validateFields", "validateRules",
 )  # fmt: skip
+_SOFT_DELETE_FIRST: Final = "was not deleted first before being permanently deleted; soft delete it first"
 _VERSION_PROPERTY: Final = "confluent:version"
 
 
@@ -78,7 +79,7 @@ def register(state: RegistryState, request: Registration) -> WriteDecision:
     is_import = state.mode(request.subject) == "IMPORT"
     version = _imported(state, request) if is_import else _next_version(state, request)
     if max(version.id, version.version) > MAX_NUMBER:
-        raise RegistryError(Code.NOT_PERMITTED, f"No id or version above {MAX_NUMBER} can be given")
+        raise RegistryError(Code.NOT_PERMITTED, f"A schema id or version cannot exceed {MAX_NUMBER}")
     if (size_bytes := len(encode_value(version) or b"")) > MAX_RECORD_BYTES:
         message = f"The schema takes {size_bytes:,} bytes when stored; the limit is {MAX_RECORD_BYTES:,}"
         raise RegistryError(Code.SCHEMA_TOO_LARGE, message)
@@ -105,10 +106,11 @@ def level_of(state: RegistryState, subject: str) -> str:
 def _next_version(state: RegistryState, request: Registration) -> Version:
     subject = request.subject
     if request.id is not None:
-        raise RegistryError(Code.NOT_PERMITTED, f"Subject {subject} is not in import mode, so no id may be given")
+        raise RegistryError(Code.NOT_PERMITTED, f"Subject {subject} is not in import mode, so no schema id may be set")
     number = _next_number(state, subject)
     if request.version not in (None, number):
-        raise RegistryError(Code.INVALID_SCHEMA, f"Version {request.version} is not the next version, {number}")
+        message = f"The requested version {request.version} is not the subject's next version, {number}"
+        raise RegistryError(Code.INVALID_SCHEMA, message)
     content = _with_inherited(request.content, state.versions(subject), number)
     same = [*state.by_content.get(content, ())]
     same += [v for v in state.versions(subject, True) if v.content in request.equal and v.content[3:] == content[3:]]
@@ -131,7 +133,8 @@ def _with_inherited(content: Content, earlier: Sequence[Version], number: int) -
     properties = fields.get("properties") if isinstance(fields, dict) else None
     if isinstance(properties, dict) and _VERSION_PROPERTY in properties:
         if content.metadata is not None and str(properties[_VERSION_PROPERTY]) not in ("0", str(number)):
-            raise RegistryError(Code.INVALID_SCHEMA, f"{_VERSION_PROPERTY} is not the next version, {number}")
+            message = f"The metadata property {_VERSION_PROPERTY} is not the subject's next version, {number}"
+            raise RegistryError(Code.INVALID_SCHEMA, message)
         properties[_VERSION_PROPERTY] = str(number)
         metadata = sorted_json(fields)
     return content._replace(metadata=metadata, rule_set=rule_set)
@@ -144,12 +147,14 @@ def _imported(state: RegistryState, request: Registration) -> Version:
     number = request.version or _next_number(state, subject)
     taken = state.subjects.get(subject, {}).get(number)
     if taken is not None and taken.id != request.id:
-        raise RegistryError(Code.NOT_PERMITTED, f"Version {number} of subject {subject} exists with id {taken.id}")
+        message = f"Version {number} of subject {subject} already exists with schema id {taken.id}"
+        raise RegistryError(Code.NOT_PERMITTED, message)
     if request.id not in state.by_id:
         return Version(subject, number, request.id, content, content.guid)
     holder = state.by_id[request.id][-1]
     if holder.content != content and not (holder.content in request.equal and holder.content[3:] == content[3:]):
-        raise RegistryError(Code.NOT_PERMITTED, f"Overwrite new schema with id {request.id} is not permitted.")
+        message = f"Overwrite new schema with id {request.id} is not permitted. A different schema already has this id."
+        raise RegistryError(Code.NOT_PERMITTED, message)
     return holder._replace(subject=subject, version=number, deleted=False)
 
 
@@ -164,7 +169,7 @@ def delete_version(state: RegistryState, subject: str, number: int, permanent: b
         message = f"{named} was soft deleted. Set permanent=true to delete permanently"
         raise RegistryError(Code.VERSION_SOFT_DELETED, message)
     if permanent and not version.deleted:
-        message = f"{named} was not deleted first before being permanently deleted"
+        message = f"{named} {_SOFT_DELETE_FIRST}"
         raise RegistryError(Code.VERSION_NOT_SOFT_DELETED, message)
     return WriteDecision(_deletion(state, [version], permanent), version.version)
 
@@ -176,7 +181,7 @@ def delete_subject(state: RegistryState, subject: str, permanent: bool) -> Write
         message = f"Subject '{subject}' was soft deleted. Set permanent=true to delete permanently"
         raise RegistryError(Code.SUBJECT_SOFT_DELETED, message)
     if live and permanent:
-        message = f"Subject '{subject}' was not deleted first before being permanently deleted"
+        message = f"Subject '{subject}' {_SOFT_DELETE_FIRST}"
         raise RegistryError(Code.SUBJECT_NOT_SOFT_DELETED, message)
     return WriteDecision(
         _deletion(state, live or versions, permanent), [version.version for version in live or versions]
@@ -192,7 +197,7 @@ def _deletion(state: RegistryState, versions: Sequence[Version], permanent: bool
             raise RegistryError(
                 Code.REFERENCE_EXISTS,
                 f"One or more references exist to version {version.version} of subject '{subject}': "
-                f"schema ids {sorted(others)[:20]}",
+                f"the referring schemas have the ids {sorted(others)[:20]}",
             )
     if permanent:
         return [_highest_id(state), *(TableChange(Key("SCHEMA", subject, number), None) for number in sorted(numbers))]
@@ -251,7 +256,8 @@ def set_mode(state: RegistryState, subject: str | None, mode: str, force: bool) 
         raise RegistryError(Code.INVALID_MODE, "READONLY_OVERRIDE is a global mode; use READONLY for a subject")
     is_new_import = mode == "IMPORT" and state.mode(subject) != "IMPORT" and not force
     if is_new_import and any(state.versions(name) for name in (state.subjects if subject is None else [subject])):
-        raise RegistryError(Code.NOT_PERMITTED, "Cannot import since found existing subjects; set force=true to import")
+        message = "Cannot import since found existing subjects; set force=true to switch to IMPORT mode anyway"
+        raise RegistryError(Code.NOT_PERMITTED, message)
     return WriteDecision([TableChange(Key("MODE", subject), {"mode": mode})], {"mode": mode})
 
 

@@ -26,7 +26,9 @@ _RETRY_S: Final = 0.2
 _STATUS_TIMEOUT_S: Final = 1.5
 _POSITION: Final = "X-Logctl-Position"
 """In the response to a forwarded request: the position in the topic that includes the change."""
-_OTHER_REGISTRY: Final = "The writer's address leads to another registry; give each instance its own --advertised-url"
+_OTHER_REGISTRY: Final = (
+    "The URL of the writing registry instance leads to another registry; give each instance its own --advertised-url"
+)
 _TRY_AGAIN: Final = 421
 """The status for a forwarded request that was not carried out."""
 _WITHOUT_POSITION: Final = (401, 500)
@@ -75,7 +77,7 @@ class Forwarder:
             return OperationFailed(error.message)
         except (aiohttp.ClientError, TimeoutError, ValueError, LookupError, TypeError) as error:
             return OperationFailed(
-                f"the writing registry instance {writer} gives no status: "
+                f"the writing registry instance {writer} did not report its status: "
                 f"{str(error) or 'no response came'}"
             )
 
@@ -103,12 +105,16 @@ class Forwarder:
         writer = election.current_leader
         if writer is None:
             cause = f": {election.error.message}" if election.error else ""
-            raise Retriable(Code.NO_WRITER, f"Group {group} has elected no writer{cause}")
+            raise Retriable(Code.NO_WRITER, f"Group {group} has elected no registry instance to handle writes{cause}")
         if not writer.startswith(("http://", "https://")):
-            message = f"Group {group} is in use by {writer}, which is not a logctl registry; stop it to write here"
+            message = (
+                f"Group {group} is in use by {writer}, which is not a logctl registry; stop that program so that "
+                "this registry can accept writes"
+            )
             raise RegistryError(Code.NO_WRITER, message)
         if self._store.url.startswith("https:") and writer.startswith("http:"):
-            raise Retriable(Code.FORWARDING_FAILED, f"The writer {writer} has no TLS, so no request is sent to it")
+            message = f"The writing registry instance {writer} has no TLS, so the request is not forwarded"
+            raise Retriable(Code.FORWARDING_FAILED, message)
         return writer
 
     async def _forward(self, request: web.Request, writer: str) -> web.Response:
@@ -128,7 +134,8 @@ class Forwarder:
             is_replaced.cancel()
         if response.status == 200 and not await store.has_read(position):
             raise RegistryError(
-                Code.TIMEOUT, "The writer stored the change, but this instance could not read it in time"
+                Code.TIMEOUT,
+                "The writing registry instance stored the change, but this instance could not read the change in time",
             )
         return response
 
@@ -144,13 +151,16 @@ class Forwarder:
             ) as sent:
                 status, answer, position = sent.status, await sent.read(), sent.headers.get(_POSITION, "0")
         except aiohttp.ClientSSLError as error:
-            raise Retriable(Code.FORWARDING_FAILED, f"TLS with the writer {writer} failed: {error}") from error
+            message = f"TLS with the writing registry instance {writer} failed: {error}"
+            raise Retriable(Code.FORWARDING_FAILED, message) from error
         except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
-            raise Retriable(Code.FORWARDING_FAILED, f"The writer {writer} cannot be reached: {error}") from error
+            message = f"The writing registry instance {writer} cannot be reached: {error}"
+            raise Retriable(Code.FORWARDING_FAILED, message) from error
         except aiohttp.ClientError as error:
             raise _unanswered(request, writer, str(error)) from error
         if status == _TRY_AGAIN:
-            raise Retriable(Code.FORWARDING_FAILED, f"The writer {writer} responded: {answer.decode(errors='replace')}")
+            message = f"The writing registry instance {writer} responded: {answer.decode(errors='replace')}"
+            raise Retriable(Code.FORWARDING_FAILED, message)
         if status not in _WITHOUT_POSITION and _POSITION not in sent.headers:
             raise _unanswered(request, writer, "the program at that address is not an instance of this registry")
         return web.Response(status=status, body=answer, headers={"Content-Type": MEDIA_TYPE}), int(position)
@@ -167,4 +177,5 @@ class Forwarder:
 def _unanswered(request: web.Request, writer: str, cause: str) -> RegistryError:
     """A deletion is not repeated: a second deletion of the latest version would take another version."""
     kind = RegistryError if request.method == "DELETE" else Retriable
-    return kind(Code.FORWARDING_FAILED, f"The request was sent to the writer {writer}; its outcome is unknown: {cause}")
+    message = f"The request was forwarded to the writing registry instance {writer}; its outcome is unknown: {cause}"
+    return kind(Code.FORWARDING_FAILED, message)

@@ -74,14 +74,16 @@ class RegistryMetrics(ServiceMetrics):
         )  # fmt: skip
         if not store.loaded.done():
             return
-        yield Family("logctl_registry_leader", "gauge", "1 while this instance is the writer.").add(store.is_writer)
         yield Family(
-            "logctl_registry_write_problem", "gauge", "1 while this instance has a fault that refuses writes."
+            "logctl_registry_leader", "gauge", "1 while this registry instance is elected to write the schemas topic."
+        ).add(store.is_writer)
+        yield Family(
+            "logctl_registry_write_problem", "gauge", "1 while a fault keeps this registry instance from writing."
         ).add(store.problem is not None)
         subjects = [versions.copy().values() for versions in store.state.subjects.copy().values()]
         live = [[version.id for version in versions if not version.deleted] for versions in subjects]
         yield Family("logctl_registry_subjects", "gauge", "Subjects that are not deleted.").add(sum(map(bool, live)))
-        yield Family("logctl_registry_versions", "gauge", "Versions that are not deleted.").add(sum(map(len, live)))
+        yield Family("logctl_registry_versions", "gauge", "Schema versions not deleted.").add(sum(map(len, live)))
         yield Family("logctl_registry_schemas", "gauge", "Schema ids that are in use.").add(len(set().union(*live)))
 
     def fetch_families(self, deadline: Deadline) -> Iterator[Family]:
@@ -90,5 +92,7 @@ class RegistryMetrics(ServiceMetrics):
         position = self._store.position
         with self._new_client() as client:
             end = table_end(Cluster(client), self._store.settings.topic, deadline)
-        lag = Family("logctl_registry_lag_offsets", "gauge", "Offsets of the topic that this instance has not read.")
+        lag = Family(
+            "logctl_registry_lag_offsets", "gauge", "Number of offsets in the schemas topic not read by this instance."
+        )
         yield lag.add(end - position if end >= position else None)  # a shorter log is not the log that was read

@@ -29,7 +29,7 @@ def read_passwords(logins: list[str], ask: Callable[[str], str]) -> dict[str, Se
 
 def _secret(source: str, purpose: str, ask: Callable[[str], str]) -> Secret:
     if not is_reference(source):
-        raise UsageError(f"{purpose}: other users can see a password on the command line", f"give it as {WAYS}")
+        raise UsageError(f"{purpose}: other users can see a password on the command line", f"use {WAYS} instead")
     if not (secret := resolve(source, purpose, ask)):
         raise UsageError(f"{purpose}: the password is empty")
     return secret

@@ -115,7 +115,7 @@ async def _check_start(service: Service, store: TopicStore) -> None:
     if isinstance(problem := store.problem, AccessDenied):
         raise problem
     if not has_writer():
-        cause = problem.message if problem else "the election or the first transaction has not finished"
+        cause = problem.message if problem else "no instance is elected and ready to write the schemas topic"
         service.log("warning", f"The registry serves reads, but cannot write yet: {cause}")
     elif not store.has_taken_over:
         await store.require_write_rights()
@@ -123,8 +123,8 @@ async def _check_start(service: Service, store: TopicStore) -> None:
     if has_writer() and (level := store.state.default_level) != store.settings.default_level:
         service.log(
             "warning",
-            f"The writer's --compatibility {level} applies instead of {store.settings.default_level} until this "
-            "instance is the writer; give all instances the same level",
+            f"The writing registry instance has --compatibility {level}, which applies instead of this instance's "
+            f"{store.settings.default_level}; give all instances the same level",
         )
 
 

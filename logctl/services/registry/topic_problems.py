@@ -14,7 +14,7 @@ EXPORT_HINT: Final = (
     "stops; then stop all instances, delete the topic if it exists, start the registry, and run `logctl schema import "
     "DIR`"
 )
-_GRANT_HINT: Final = "add the right with `logctl acl grant`"
+_GRANT_HINT: Final = "grant the permission with `logctl acl grant`"
 
 
 def check_content(state: RegistryState, topic: str, start_offset: int, skipped: int) -> str | None:
@@ -28,13 +28,14 @@ def check_content(state: RegistryState, topic: str, start_offset: int, skipped: 
     if not state.highest_id:
         raise UnsuitableTopic(
             f"topic {topic} has lost its records before offset {start_offset}, and with them every schema id: "
-            "the ids of its schemas would be given again, to different schemas",
+            "the registry would reuse these ids for different schemas",
             "run `logctl schema export DIR` against an instance that still runs; then delete the topic, start the "
             "registry, and run `logctl schema import DIR`",
         )
     return (
-        f"Topic {topic} starts at offset {start_offset}. Unless compaction under another registry has caused that, the "
-        f"topic was trimmed and schemas are missing: import an export. New ids start at {state.highest_id + 1}"
+        f"Topic {topic} starts at offset {start_offset}. Unless the topic was compacted while another registry used "
+        "it, the topic was trimmed and schemas are missing: restore the schemas with `logctl schema import DIR`. "
+        f"New schema ids start at {state.highest_id + 1}"
     )
 
 

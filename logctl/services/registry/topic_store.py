@@ -240,7 +240,7 @@ class TopicStore:
         self._apply(self.state, records)
         self.read_error = None
         if self._logged.pop("reader", None):
-            self._log("connected", f"Reading topic {self.settings.topic} again")
+            self._log("connected", f"Topic {self.settings.topic} can be read again")
         if position != self.position:
             self.position = position
             self._notify()
@@ -312,14 +312,14 @@ class TopicStore:
         if isinstance(error, RecordsLost):
             error.hint = EXPORT_HINT
         if error is not None:
-            self._log_once("topic", "warning", f"Writes are refused: {with_hint(error)}")
+            self._log_once("topic", "warning", f"The registry refuses writes: {with_hint(error)}")
         elif self._logged.pop("topic", None):
             self._log("topic", f"Topic {self.settings.topic} can be written again")
         self.topic_error = error
 
     def require_usable_topic(self) -> None:
         if self.topic_error is not None:
-            raise RegistryError(Code.STORE_FAILED, f"Writes are refused: {with_hint(self.topic_error)}")
+            raise RegistryError(Code.STORE_FAILED, f"The registry refuses writes: {with_hint(self.topic_error)}")
 
     # -- the election ------------------------------------------------------------------------------------------------
 
@@ -333,12 +333,13 @@ class TopicStore:
     def _accept_election(self, result: ElectionResult) -> None:
         self.election = result
         if result.error is not None:
-            self._log_once("election", "warning", f"No writer can be elected: {self._explained(result.error).message}")
+            cause = self._explained(result.error).message
+            self._log_once("election", "warning", f"No registry instance can be elected to handle writes: {cause}")
             if result.error.kafka_name == "INVALID_SESSION_TIMEOUT":
                 self._fail(OperationFailed(result.error.message, "choose a --session-timeout that the brokers allow"))
         elif result.leader is not None:
             writer = "This instance" if result.leader == self.url else result.leader
-            self._log_once("election", "writer", f"{writer} is the writer")
+            self._log_once("election", "writer", f"{writer} is elected to handle the registry's writes")
         if result.leader != self.url:
             self.has_taken_over, self.write_error = False, None
         self._notify()
@@ -359,7 +360,7 @@ class TopicStore:
     async def begin(self) -> None:
         self.require_usable_topic()
         if not self.is_writer or self._lifetime.cancelled:
-            raise Retriable(Code.NO_WRITER, "This instance is not the writer")
+            raise Retriable(Code.NO_WRITER, "This registry instance is not elected to handle writes")
         if self._writer is not None and self.has_taken_over and await self.refresh():
             return
         self._writer = None
@@ -379,8 +380,9 @@ class TopicStore:
         if is_first and writer.has_predecessor and not self.position:
             self._log(
                 "warning",
-                f"Topic {topic} is empty, but a registry has run with a topic of this name before. Ids start at 1 "
-                "again: if that topic had schemas, run `logctl schema import DIR` before clients register any",
+                f"Topic {topic} is empty, but a registry has run with a topic of this name before. Schema ids "
+                "start at 1 again: if the earlier topic had schemas, run `logctl schema import DIR` before clients "
+                "register new schemas",
             )
         await self.append([(BARRIER.encode(), None)])
         if changes := decisions.take_over(self.state, self.settings.default_level):
@@ -396,14 +398,15 @@ class TopicStore:
     async def append(self, entries: Sequence[Entry]) -> None:
         writer, state, before = self._writer, self.state, self.position
         if writer is None or self._lifetime.cancelled:
-            raise Retriable(Code.STORE_FAILED, "This instance has ceased to be the writer during the request")
+            raise Retriable(Code.STORE_FAILED, "This registry instance stopped handling writes during the request")
         self._writer = None
         try:
             position = await self._writing.run(lambda _: writer.write(entries))
         except LogctlError as error:
             raise self._write_error(error) from error
         if position <= before or not await self.has_read(position):
-            raise RegistryError(Code.TIMEOUT, "The change was committed, but could not be read back in time")
+            message = "The registry stored the change, but could not read it back from the schemas topic in time"
+            raise RegistryError(Code.TIMEOUT, message)
         self._logged.pop("writer", None)
         self.write_error = None
         if state is self.state:

@@ -106,7 +106,7 @@ class QueryChains:
         """Why a reader cannot expect the writer's progress."""
         if (found := _OBSTACLES.get(self._states.get(writer.id, "starting"))) is None:
             return None
-        text = f"results are held back, because query {writer.id}, which writes topic {writer.sink.topic}, {found[0]}"
+        text = f"results are delayed: query {writer.id}, which writes the input topic {writer.sink.topic}, {found[0]}"
         return QueryProblem(text, found[1].format(id=writer.id))
 
 

@@ -107,7 +107,10 @@ def checkpoint_of(offsets: Mapping[TopicPartition, CommittedOffset]) -> QueryChe
         documents = {partition: json.loads(found.metadata) for partition, found in offsets.items()}
         head = documents[min(documents)]
         if head["version"] > VERSION:
-            raise NewerCheckpoint(f"its offsets have version {head['version']}, and this logctl reads {VERSION}")
+            raise NewerCheckpoint(
+                f"the metadata of the committed offsets has format version {head['version']}, but this logctl reads "
+                f"version {VERSION}"
+            )
         partitions = {
             partition: PartitionProgress(*(int(document[name]) for name in PartitionProgress._fields))
             for partition, document in documents.items()

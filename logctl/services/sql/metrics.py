@@ -40,19 +40,22 @@ class SqlMetrics(ServiceMetrics):
     def families(self) -> Iterator[Family]:
         supervisor = self._supervisor
         is_leader, workers = supervisor.is_leader(), self._workers()
-        yield Family("logctl_sql_leader", "gauge", "1 while this instance runs the queries.").add(is_leader)
+        yield Family(
+            "logctl_sql_leader", "gauge", "1 while this SQL service instance is elected to run all continuous queries."
+        ).add(is_leader)
         if not is_leader:
             return
         states = {worker.query.id: worker.status.state for worker in workers}
         states |= dict.fromkeys(supervisor.unreadable_query_ids(), "failed")
         yield Family(
-            "logctl_sql_query_state", "gauge", "1 for the query's state, and 0 for the others.", ("query", "state"),
+            "logctl_sql_query_state", "gauge", "1 for the query's current state, and 0 for the other states.",
+            ("query", "state"),
             [((query, state), state == present) for query, present in states.items() for state in _STATES],
         )  # fmt: skip
         read = Family("logctl_sql_query_read_records_total", "counter", "Records read.", _QUERY)
         written = Family("logctl_sql_query_written_records_total", "counter", "Results written.", _QUERY)
         skipped = Family("logctl_sql_query_skipped_records_total", "counter", "Records skipped.", ("query", "reason"))
-        failures = Family("logctl_sql_query_failures_total", "counter", "Attempts that ended with an error.", _QUERY)
+        failures = Family("logctl_sql_query_failures_total", "counter", "Query runs that ended in an error.", _QUERY)
         rows = Family("logctl_sql_query_state_rows", "gauge", "Rows in the query's local state.", _QUERY)
         for worker in workers:
             status = worker.status
@@ -75,7 +78,7 @@ class SqlMetrics(ServiceMetrics):
             inputs = {topic.name: range(len(topic.partitions)) for topic in metadata.topics if not topic.error_code}
             found = edges(cluster, inputs, deadline, first=False)
         ends = {(name, at): end for name in inputs for at, end in enumerate(found.stable.of(name)) if end is not None}
-        lag = Family("logctl_sql_query_lag_offsets", "gauge", "Offsets of the inputs that are not read.", _QUERY)
+        lag = Family("logctl_sql_query_lag_offsets", "gauge", "Input offsets that the query has not read.", _QUERY)
         for worker in self._workers():
             query, offsets = worker.query, worker.offsets
             if offsets is None or not inputs.keys() >= set(query.input_topics):

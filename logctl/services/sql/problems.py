@@ -14,8 +14,8 @@ from logctl.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.sql.definitions import QueryDefinition
 from logctl.sql.status import skip_advice
 
-GRANT_ADVICE: Final = "add the right with `logctl acl grant`"
-_RETRIED: Final = "the service keeps trying"
+GRANT_ADVICE: Final = "grant the permission with `logctl acl grant`"
+_RETRIED: Final = "the SQL service retries automatically"
 _LINES: Final = re.compile(r"^(?:line \d+|\d+ records of lines \d+ to \d+): ")
 """The producer's numbers for the records of a step, which mean nothing to the operator."""
 _REFUSED_TOPIC: Final = re.compile(r"([\w.-]+): TOPIC_AUTHORIZATION_FAILED")
@@ -45,12 +45,15 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path) -> QueryP
     first_line = str(error).partition("\n")[0]
     if is_out_of_memory(error):
         advice = "start the service with a larger --memory; the query then continues where it has stopped"
-        return QueryProblem(f"a step needs more memory than the query may use: {first_line}", advice, is_final=True)
+        return QueryProblem(f"the query needs more memory than its limit: {first_line}", advice, is_final=True)
     if isinstance(error, OSError | duckdb.IOException | duckdb.FatalException | duckdb.TransactionException):
-        advice = f"check the disk and its free space; {_RETRIED}. If {folder} is damaged, delete it for a rebuild"
-        return QueryProblem(f"the local state cannot be used: {first_line}", advice)
+        advice = (
+            f"check the disk and its free space; {_RETRIED}. If the state folder {folder} is damaged, delete the "
+            "folder to rebuild the state"
+        )
+        return QueryProblem(f"the query's local state cannot be used: {first_line}", advice)
     advice = f"see `logctl service logs`; to try again, pause and resume query {query.id}"
-    return QueryProblem(f"a step has failed: {type(error).__name__}: {first_line}", advice, is_final=True)
+    return QueryProblem(f"an unexpected error occurred: {type(error).__name__}: {first_line}", advice, is_final=True)
 
 
 def is_out_of_memory(error: Exception) -> bool:
@@ -60,7 +63,7 @@ def is_out_of_memory(error: Exception) -> bool:
 
 
 def restart_advice(query: QueryDefinition) -> str:
-    return f"start with empty state: `logctl query restart {query.id} --from earliest`, or committed or latest"
+    return f"start with empty state: `logctl query restart {query.id} --from earliest` (or --from committed or latest)"
 
 
 def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:
@@ -74,16 +77,16 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
         return QueryProblem(f"the service's login needs {rights[error.kafka_name]}: {message}", GRANT_ADVICE)
     if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
         return QueryProblem(
-            f"a result is larger than topic {sink} accepts",
+            f"a result record is larger than topic {sink} accepts",
             f"raise the limit with `logctl topic alter {sink} --config max.message.bytes=BYTES`; no result is lost",
         )
     if error.kafka_name == "INVALID_TIMESTAMP":
         return QueryProblem(
-            f"topic {sink} refuses a result whose ROWTIME is further from the clock than its "
+            f"topic {sink} refuses a result whose ROWTIME differs from the broker's clock by more than "
             f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
             f"if the time is wrong, {skip_advice(query.id)}. If the time is right, raise the limit: "
-            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS`; a time in the future closes the "
-            "current windows",
+            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS`; a ROWTIME in the future closes "
+            "the query's current windows",
         )
     if error.kafka_name == "INVALID_RECORD":
         return QueryProblem(
@@ -91,7 +94,7 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
             f"if results have no key, run `logctl topic alter {sink} --config cleanup.policy=delete`",
         )
     if isinstance(error, ProducerFenced):
-        return QueryProblem(error.message, "the elected instance continues from the last commit")
+        return QueryProblem(error.message, "the elected SQL service instance continues from the query's last commit")
     return QueryProblem(message, error.hint or f"run `logctl cluster health`; {_RETRIED}")
 
 

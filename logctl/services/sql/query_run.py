@@ -97,7 +97,7 @@ class QueryRun:
         partitions = input_partitions(self._cluster, self._query, self._deadline())
         self._store = store = QueryStore(self._folder, memory_bytes)
         if store.damage is not None:
-            announce(None, f"its database is damaged, and was set aside: {store.damage}")
+            announce(None, f"the local state database is damaged, and was moved aside: {store.damage}")
         self._committer = QueryCommitter(self._cluster, self._query, self._lifetime, store.outbox.records_count)
         committed, local = self._committer.read_checkpoint(partitions), store.found_checkpoint()
         outbox = None if local is None else store.outbox.read(local.token)
@@ -117,7 +117,7 @@ class QueryRun:
             self.checkpoint, self._mark = local, store.found_mark()
             self._open_pipeline(store)
         if recovery is QueryRecovery.RESTORE_OFFSETS:
-            announce(None, "its offsets were deleted or reset; restoring them from the local state")
+            announce(None, "the query's committed offsets were deleted or reset; restoring them from the local state")
         self._committer.check_sink(self.checkpoint)
         self._committer.commit(self.checkpoint, outbox if outbox and recovery is QueryRecovery.RESEND else ())
         store.outbox.clear()
@@ -151,7 +151,8 @@ class QueryRun:
         spans = replay_spans(self._cluster, self._plan, committed, self._deadline())
         if spans:
             records = sum(progress.replay_records for progress in committed.partitions.values())
-            announce("rebuilding", f"its local state is missing or outdated; reading up to {records:,} records again")
+            message = f"the local state is missing or outdated; reading up to {records:,} records again to rebuild it"
+            announce("rebuilding", message)
         store.discard()
         self._open_pipeline(store)
         replay(self._cluster, self._parts, committed, spans, self._limits.step_bytes, self._lifetime)

@@ -97,17 +97,17 @@ def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter
         if topic in streams and counts[topic, number] != progress.replay_records:
             raise _impossible(
                 f"the state depends on {progress.replay_records:,} records of partition {number} of {topic}, and "
-                f"compaction has left {counts[topic, number]:,}"
+                f"compaction has left {counts[topic, number]:,} records"
             )
     found, wanted = parts.fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
     if found.table_rows != wanted.table_rows:
         [topic] = replayed_topics(parts.plan, "TABLE")
         raise _impossible(
             f"the state had {wanted.table_rows:,} rows of topic {topic}, and compaction or retention has left "
-            f"{found.table_rows:,} before the query's offsets"
+            f"{found.table_rows:,} rows below the query's committed offsets"
         )
     if found != wanted:
         raise _impossible(
-            "the join now gives other rows than it did, because records arrived after their partners had been joined, "
-            "or because compaction has removed earlier versions of the table's rows"
+            "replaying the join gives different rows, because records arrived after the matching records had been "
+            "joined, or because compaction has removed earlier versions of the table's rows"
         )

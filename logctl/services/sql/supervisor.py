@@ -35,7 +35,7 @@ _STOP_S: Final = 40.0
 """For the steps that are running."""
 _RIGHTS: Final = {
     "TOPIC_AUTHORIZATION_FAILED": f"Read and DescribeConfigs on the topics {DEFINITIONS_TOPIC} and {STATUS_TOPIC}, "
-    "Write on the second, and Create while they do not exist",
+    f"Write on {STATUS_TOPIC}, and Create until both topics exist",
     "GROUP_AUTHORIZATION_FAILED": f"Read on group {ELECTION_GROUP}",
 }
 
@@ -100,7 +100,7 @@ class QuerySupervisor:
         self._crash: BaseException | None = None
 
     def run(self) -> None:
-        self._service.log("state", f"Instance {self._instance} keeps its state in {self._host.folder}")
+        self._service.log("state", f"Instance {self._instance} keeps the queries' state in {self._host.folder}")
         self._load()
         self._start_thread(self._definitions.follow)
         self._start_thread(self._take_part_in_election)
@@ -133,7 +133,7 @@ class QuerySupervisor:
         problem = None
         if error is not None:
             error = _explained(error)
-            problem = Problem(error.message, error.hint or "the service keeps trying")
+            problem = Problem(error.message, error.hint or "the SQL service retries automatically")
         self.error = error
         self._service.report_problem(problem)
         if error is None and not self._service.was_ready and self._election.leader is not None:
@@ -167,7 +167,7 @@ class QuerySupervisor:
         self._election = before._replace(error=result.error) if result.leader is None else result
         if self._election.leader != before.leader:
             leader = "This instance" if result.leader == self._instance else f"Instance {result.leader}"
-            self._service.log("leader", f"{leader} runs the queries")
+            self._service.log("leader", f"{leader} is elected to run all continuous queries")
             self._changed.set()
 
     def is_leader(self) -> bool:
@@ -225,7 +225,7 @@ class QuerySupervisor:
             reported.get(query_id, QueryStatus(query_id, "failed"))._replace(
                 state="failed",
                 instance=self._instance,
-                problem=f"the service cannot read the query's definition: {reason}",
+                problem=f"the SQL service cannot read the record that defines the query: {reason}",
                 advice="run the service with the version of logctl that created the query",
             )
             for query_id, reason in defined.unreadable.items()

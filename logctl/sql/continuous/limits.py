@@ -17,7 +17,7 @@ def check_plan(plan: QueryPlan) -> None:
     window, join = plan.window, plan.join
     if plan.source.kind == "TABLE":
         if window is not None or join is not None:
-            raise UsageError(f"{plan.source.name} is a table, but windows and joins need a stream after FROM.")
+            raise UsageError(f"{plan.source.name} is a table, but windows and joins need a stream in the FROM clause.")
         for call in plan.aggregates:
             if call.function not in ("COUNT", "SUM", "AVG"):
                 raise UsageError(

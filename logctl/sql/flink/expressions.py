@@ -88,7 +88,7 @@ class FlinkTranslator:
 
     def _of_escape(self, node: exp.Escape) -> str:
         if not isinstance(node.this, exp.Like) or not node.expression.is_string or len(node.expression.name) != 1:
-            raise unsupported("ESCAPE with anything but LIKE and one character")
+            raise unsupported("ESCAPE outside LIKE, or with anything but one literal character,")
         return self._like(node.this, node.expression.name)
 
     def _like(self, node: exp.Like, escape: str) -> str:
@@ -115,7 +115,7 @@ class FlinkTranslator:
 
     def _of_dot(self, node: exp.Dot) -> str:
         if not isinstance(node.expression, exp.Identifier):
-            raise unsupported("a call after a dot")
+            raise unsupported("a function call of the form value.function()")
         return f"({self.sql(node.this)}).{flink_name(node.expression.name)}"
 
     def _divisor(self, node: exp.Expr) -> str:

@@ -190,7 +190,7 @@ class _QueryStages:
         table, key_columns = self._sources["r"], join.right.key_columns
         tree = join.right_key.tree
         if len(key_columns) != 1 or not isinstance(tree, exp.Column) or tree.name != key_columns[0].name:
-            raise unsupported(f"a join on anything but the only key column of {join.right.name}")
+            raise unsupported(f"a join with table {join.right.name} on anything but a single-column primary key")
         if join.left_key.type != key_columns[0].type or join.right_key.type != key_columns[0].type:
             raise unsupported(f"a join with {join.right.name} on keys of different types", "cast the stream's key")
         version_time, columns = table.event_time(1), [f"{sql} AS {name}" for sql, name in self._selected["r"].items()]
@@ -269,5 +269,5 @@ def _aggregate(call: AggregateCall, value: str) -> str:
     if call.function in ("SUM", "AVG"):
         return cast(f"{call.function}({cast(value, call.type)})", call.type)
     if call.function != "COUNT" and (type_rules.is_nested(call.type) or call.type == "BLOB"):
-        raise unsupported(f"{call.function} of the type {type_rules.ksql_type_name(call.type)}")
+        raise unsupported(f"{call.function} over values of the type {type_rules.ksql_type_name(call.type)}")
     return f"{_RENAMED_AGGREGATES.get(call.function, call.function)}({value})"

@@ -43,7 +43,7 @@ class QuestionTranslator(FlinkTranslator):
             if (clause := query.args.get(word)) is not None:
                 _only(clause, ("expression",))
                 if not clause.expression.is_int:
-                    raise unsupported(f"{word.upper()} with anything but a number")
+                    raise unsupported(f"{word.upper()} with anything but an integer literal")
                 text += f" {word.upper()} {clause.expression.name}"
         return text
 
@@ -94,7 +94,7 @@ class QuestionTranslator(FlinkTranslator):
     def _of_table(self, node: exp.Table) -> str:
         _only(node, ("this", "alias"))
         if node.alias_column_names:
-            raise unsupported("an alias with column names")
+            raise unsupported("a table alias with column names")
         return f"{flink_name(node.name)} AS {flink_name(node.alias_or_name)}"
 
     def _of_subquery(self, node: exp.Subquery) -> str:
@@ -102,7 +102,7 @@ class QuestionTranslator(FlinkTranslator):
         return f"({self.sql(node.this)})" + (f" AS {flink_name(node.alias)}" if node.alias else "")
 
     def _of_var(self, node: exp.Var) -> str:
-        raise unsupported(f"{node.name.upper()} in this place")
+        raise unsupported(f"this use of the keyword {node.name.upper()}")
 
     def _of_alias(self, node: exp.Alias) -> str:
         return f"{self.sql(node.this)} AS {flink_name(node.alias)}"
@@ -172,7 +172,7 @@ class QuestionTranslator(FlinkTranslator):
 
     def _of_dayofweek(self, node: exp.DayOfWeek) -> str:
         """The parser makes this node of `extract(dow FROM ...)` and of several functions."""
-        raise unsupported("the day of the week")
+        raise unsupported("extracting the day of the week")
 
     def _of_extract(self, node: exp.Extract) -> str:
         return f"EXTRACT({_unit(node.name)} FROM {self.sql(node.expression)})"

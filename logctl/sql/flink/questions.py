@@ -71,11 +71,11 @@ class FlinkQuestion:
         lowered: dict[str, QuestionInput] = {}
         for name, given in inputs.items():
             if lowered.setdefault(name.lower(), given).relation != given.relation:
-                raise unsupported(f"reading two topics whose names differ only by case, as {name} does,")
+                raise unsupported(f"reading two topics whose names differ only by case (one is {name})")
         columns = self._describe(lowered)
         tree = self._qualified(lowered)
         if len(tree.selects) != len(columns):
-            raise unsupported("this form of the select list")
+            raise unsupported("a select list that cannot be expanded into its result columns")
         used: dict[str, set[str]] = {name: set() for name in lowered}
         for scope in traverse_scope(tree):
             for column in scope.columns:
@@ -139,7 +139,7 @@ def _statement(tree: exp.Query, columns: Sequence[SqlColumn]) -> str:
             names.append(f"_logctl_order_{position}")
             tree.append("expressions", exp.alias_(key.copy(), names[-1]))
         else:
-            raise unsupported("ORDER BY with an expression after DISTINCT or UNION")
+            raise unsupported("ORDER BY an expression outside the select list of a DISTINCT or UNION query")
         is_date = columns[position].type == "DATE" if position < len(columns) else key.is_type("date")
         sort_keys[f"s{position}"] = cast(f"c{position}", "TIMESTAMP") if is_date else f"c{position}"
         ordered.set("this", exp.column(f"s{position}"))
@@ -174,7 +174,7 @@ def _check_field(column: str, spellings: FieldSpellings) -> None:
     """A field whose name is ambiguous in SQL has a numbered column, which is no field for Flink."""
     seen = spellings.seen(column)
     if len(seen) > 1 or (not seen and spellings.seen(re.sub(r"_\d+$", "", column))):
-        raise unsupported(f"the column {column}, whose field has an ambiguous name,")
+        raise unsupported(f"the column {column}, whose record field has a name that is ambiguous in SQL,")
 
 
 def _with_lower_fields(type_: str) -> str:

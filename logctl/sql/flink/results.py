@@ -31,7 +31,7 @@ def as_text(sql: str, type_: str) -> str:
     """The expression that `parse_value` reads. Raises UsageError."""
     for inner in type_rules.inner_types(type_):
         if not type_rules.is_nested(inner) and type_rules.family(inner) not in _READERS:
-            raise unsupported(f"a result of the type {inner}")
+            raise unsupported(f"a result column of the type {inner}")
     if type_rules.is_nested(type_):
         return f"JSON_STRING({sql})"
     return f"TO_BASE64({sql})" if type_ == "BLOB" else f"CAST({sql} AS STRING)"

@@ -28,7 +28,7 @@ def sink_definition(sink: SqlRelation, has_time: bool, transactional_prefix: str
     """The fields are in the order of `sink_values`. Raises UsageError."""
     check_formats(sink)
     if not sink.value_columns:
-        raise unsupported("a result without a value column")
+        raise unsupported("a query result that has only key columns")
     lines = [f"{flink_name(column.name)} {flink_type(stored_type(column.type))}" for column in sink.value_columns]
     lines += [f"{KEY_FIELD} {key_field_type(sink)}"] if sink.key_columns else []
     lines += [f"{OWN_PREFIX}timestamp TIMESTAMP_LTZ(3) METADATA FROM 'timestamp'"] if has_time else []
@@ -84,7 +84,7 @@ def _windowed_key(sink: SqlRelation, key: str, window_ms: str) -> str:
     type_ = stored_type(sink.key_columns[0].type) if sink.key_format == "KAFKA" else "VARCHAR"
     digits = {"VARCHAR": f"HEX({key})", "BIGINT": _hex(key), "INTEGER": f"SUBSTRING({_hex(key)} FROM 9)"}.get(type_)
     if digits is None:
-        raise unsupported(f"a window with a key of the type {type_}")
+        raise unsupported(f"a windowed result with a key of the type {type_}")
     return f"UNHEX(CONCAT({digits}, {_hex(window_ms)}))"
 
 

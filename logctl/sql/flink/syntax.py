@@ -52,7 +52,7 @@ def flink_type(type_: str) -> str:
             raise unsupported(f"the type {type_}")
         return _SIMPLE_TYPES.get(type_, type_)
     if times := [inner for inner in type_rules.inner_types(type_) if inner in type_rules.TIME_TYPES]:
-        raise unsupported(f"a {times[0]} inside the type {family}")
+        raise unsupported(f"the type {times[0]} inside the type {family}")
     if family == "STRUCT":
         fields = type_rules.struct_fields(type_).items()
         return f"ROW<{', '.join(f'{flink_name(name)} {flink_type(part)}' for name, part in fields)}>"

@@ -109,10 +109,10 @@ class _PayloadReader:
 
     def reason(self, chunk: int, row: int) -> str:
         if self.has_documents:
-            return f"the {self.part} {self._errors[chunk].get(row, 'does not fit the columns')}"
+            return f"the {self.part} {self._errors[chunk].get(row, 'does not fit the declared columns')}"
         kind = self._struct.members[0].kind
-        problem = "is not UTF-8" if kind == "VARCHAR" else f"does not have the {KAFKA_BYTES[kind]} bytes"
-        return f"the {self.part} {problem}" + ("" if kind == "VARCHAR" else f" of a {kind} in the format KAFKA")
+        problem = "is not UTF-8" if kind == "VARCHAR" else f"is not {KAFKA_BYTES[kind]} bytes long"
+        return f"the {self.part} {problem}" + ("" if kind == "VARCHAR" else f", as the format KAFKA needs for {kind}")
 
     def _document(self, chunk: int, row: int) -> bytes:
         bounds, data, _ = self.payloads[chunk]
@@ -273,7 +273,7 @@ class RowDecoder:
 
     def _reason(self, marked: _MarkedRow) -> str:
         if marked.faults & _BAD_WINDOW:
-            return "the key does not end with the start of a window"
+            return "the key does not end with a window's start timestamp"
         for reader in (self._key, self._value):
             if marked.faults & reader.fault:
                 return reader.reason(marked.chunk, marked.row)

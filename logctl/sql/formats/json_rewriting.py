@@ -67,7 +67,7 @@ class DocumentRewriter:
         except RecursionError:
             raise ValueError("is nested too deeply") from None
         except UnicodeEncodeError:
-            raise ValueError("has an unpaired surrogate, which UTF-8 cannot hold") from None
+            raise ValueError("has an unpaired Unicode surrogate, which UTF-8 cannot encode") from None
 
     def _plain(self, value: Any, column_type: ColumnType, path: FieldPath) -> str:
         kind = column_type.kind

@@ -109,5 +109,5 @@ def _delimited_fields(payload: bytes, count: int) -> list[str | None]:
     else:
         fields += [field or None for field in text.split(",")]
     if len(fields) != count:
-        raise ValueError(f"has {len(fields):,} delimited fields, not {count}")
+        raise ValueError(f"has {len(fields):,} delimited fields instead of the declared {count}")
     return fields

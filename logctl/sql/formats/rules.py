@@ -43,7 +43,7 @@ def _check_schema(column_type: ColumnType, data_format: DataFormat) -> None:
     for name in column_type.names if data_format in ("AVRO", "PROTOBUF") else ():
         if not (name.isascii() and name.isidentifier()):
             raise UsageError(
-                f"the format {data_format} cannot hold a field with the name {name}",
+                f"the format {data_format} does not allow the field name {name}",
                 "use a name of ASCII letters, digits and underscores that does not begin with a digit",
             )
     for member in column_type.members:

@@ -50,7 +50,7 @@ def _decimal_arithmetic(operator: str, left: SqlExpression, right: SqlExpression
     scale = left_scale + right_scale if operator == "*" else max(left_scale, right_scale)
     whole = {"*": sum(whole_digits) + 1, "%": min(whole_digits)}.get(operator, max(whole_digits) + 1)
     if scale > MAX_PRECISION:
-        message = f"The product would have {scale} decimal places; the limit is {MAX_PRECISION}."
+        message = f"The multiplication would give {scale} decimal places; the limit is {MAX_PRECISION}."
         raise refusal_at(left, message, "CAST an operand to DOUBLE or to a DECIMAL with fewer places.")
     type_ = decimal_type(max(whole + scale, 1), scale)
     # DuckDB keeps the result of two short decimals within 18 digits, and fails on overflow.

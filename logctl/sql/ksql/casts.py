@@ -55,8 +55,9 @@ def unified(operands: Sequence[SqlExpression], subject: str) -> list[SqlExpressi
     for operand in operands:
         common = common_type(type_, operand.type)
         if common is None:
-            message = f"{subject} have the types {ksql_type_name(type_)} and {ksql_type_name(operand.type)}."
-            raise refusal_at(operand, message, "Convert one of them with CAST.")
+            names = f"{ksql_type_name(type_)} and {ksql_type_name(operand.type)}"
+            message = f"{subject} have the incompatible types {names}."
+            raise refusal_at(operand, message, "Convert the values to one type with CAST.")
         type_ = common
     return [widened(operand, type_) for operand in operands]
 

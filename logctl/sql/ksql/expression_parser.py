@@ -24,7 +24,7 @@ MAX_OPERATOR_DEPTH: Final = 150
 UNIT_FUNCTIONS: Final = frozenset({"TIMESTAMPADD", "TIMESTAMPSUB", "DATEADD", "DATESUB", "TIMEADD", "TIMESUB"})
 _NUMBER: Final = re.compile(r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:E[+-]?[0-9]+)?")
 _UNSUPPORTED_SUFFIXES: Final = {
-    ("OVER", "("): ("OVER", QUESTION_HINT),
+    ("OVER", "("): ("A window function (OVER)", QUESTION_HINT),
     ("FILTER", "("): ("FILTER after an aggregate", "Put a CASE expression inside the aggregate."),
     ("AT", "TIME"): ("AT TIME ZONE", "Use CONVERT_TZ."),
     ("::",): ("The cast operator ::", "Write CAST(value AS type)."),
@@ -41,7 +41,7 @@ class ExpressionParser(TokenCursor):
             tree = cast(exp.Expression, self._parse_disjunction())
         if self._nesting == 0 and _depth(tree) > MAX_OPERATOR_DEPTH:
             message = f"The expression chains more than {MAX_OPERATOR_DEPTH} operators."
-            raise refusal(tree, message, "Write a list of alternatives with IN.")
+            raise refusal(tree, message, "Replace a chain of OR comparisons with IN (...).")
         return tree
 
     # The next five methods replace sqlglot's, which accept the forms of many other dialects.
@@ -62,7 +62,7 @@ class ExpressionParser(TokenCursor):
 
     def _parse_between(self, this: exp.Expr | None) -> exp.Between:
         if self.word() == "SYMMETRIC":
-            self.fail("BETWEEN SYMMETRIC is not supported.", "Write the lower bound first.")
+            self.fail("BETWEEN SYMMETRIC is not supported.", "Use BETWEEN, with the lower bound first.")
         low = self._parse_bitwise()
         self.expect("AND")
         return exp.Between(this=this, low=low, high=self._parse_bitwise())
@@ -108,7 +108,7 @@ class ExpressionParser(TokenCursor):
         last = self._next if has_point else self._curr
         end = last.start + len(last.text)
         if not _NUMBER.fullmatch(number) or self.sql[end : end + 1].isidentifier():
-            self.fail("This number is malformed.", "Write a name that starts with a digit in backticks.")
+            self.fail("This number is malformed.", "Put backticks around a name that starts with a digit.")
         self._advance(1 + has_point)
         return exp.Literal(this=number, is_string=False)
 
@@ -134,7 +134,7 @@ class ExpressionParser(TokenCursor):
         if start not in (("CAST", "("), ("ARRAY", "["), ("MAP", "("), ("STRUCT", "(")):
             return None
         if self.word(2) in (")", "]"):
-            self.fail(f"{start[0]} needs at least one value.")
+            self.fail(f"{start[0]} needs at least one value between its brackets.")
         self._advance()
         if start[0] == "ARRAY":
             return exp.Array(expressions=list(self.enclosed(self.expect_expression, "[]")))
@@ -175,7 +175,8 @@ class ExpressionParser(TokenCursor):
             return exp.Column(this=identifier(name))
         column = exp.Star() if self.take("*") else identifier(self.expect_name("a column name"))
         if self.word() == ".":
-            self.fail("A name has at most two parts.", "Read a field of a STRUCT with ->, as in ADDRESS->CITY.")
+            hint = "Read a field of a STRUCT with ->, as in ADDRESS->CITY."
+            self.fail("A column reference can have only one dot, as in STREAM.COLUMN.", hint)
         return exp.Column(this=column, table=identifier(name))
 
     def _call(self, name: str) -> exp.Anonymous:

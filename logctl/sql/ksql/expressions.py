@@ -43,7 +43,7 @@ _OPERATOR_NAMES: Final[dict[type, str]] = {
     exp.BitwiseLeftShift: "The operator <<",
     exp.BitwiseRightShift: "The operator >>",
     exp.AtTimeZone: "AT TIME ZONE",
-    exp.Star: "* in this place",
+    exp.Star: "An asterisk (*) in this place",
 }
 
 
@@ -102,7 +102,7 @@ class _Compiler:
                 raise refusal(node, f"{_OPERATOR_NAMES.get(type(node), node.key.upper())} is not supported.")
             result = rule(self, node)._replace(tree=None)
         if len(result.sql) > MAX_SQL_CHARACTERS:
-            raise refusal(node, "The expression is too large.", "Compute a part of it in a query of its own.")
+            raise refusal(node, "The expression is too large.", "Compute a part of the expression in a separate query.")
         return _put(node, result)
 
     def each(self, nodes: Sequence[exp.Expr]) -> list[SqlExpression]:
@@ -115,7 +115,7 @@ class _Compiler:
         is_literal = isinstance(node.this, exp.Literal)
         operand = self.compile(node.this)
         if not types.is_number(operand.type):
-            raise refusal(node, f"The sign - needs a number, not {ksql_type_name(operand.type)}.")
+            raise refusal(node, f"The minus sign needs a number, not {ksql_type_name(operand.type)}.")
         if is_literal and isinstance(node.this, exp.Literal):
             return number_literal(f"-{node.this.name}", node)
         return SqlExpression(f"(- {operand.sql})", operand.type)
@@ -147,7 +147,7 @@ class _Compiler:
             operands = [_as_time(operand, time_type) for operand in operands]
         operands = unified(operands, "The compared values")
         if is_ordered and types.is_nested(operands[0].type):
-            raise refusal_at(operands[0], f"Values of type {family(operands[0].type)} have no order.")
+            raise refusal_at(operands[0], f"Values of type {family(operands[0].type)} cannot be compared with < or >.")
         return [operand.sql for operand in operands]
 
     def like(self, node: exp.Like, escape: str = "") -> SqlExpression:
@@ -188,9 +188,9 @@ class _Compiler:
         owner, name = self.compile(node.this), node.expression.name
         if family(owner.type) != "STRUCT":
             hint = "Use ['key'] for a MAP, and EXTRACTJSONFIELD for JSON in a STRING."
-            raise refusal(node, f"-> needs a STRUCT, not {ksql_type_name(owner.type)}.", hint)
+            raise refusal(node, f"The operator -> needs a STRUCT, not {ksql_type_name(owner.type)}.", hint)
         if isinstance(node.expression, exp.Star):
-            raise refusal(node, "->* must be a whole item of the SELECT.")
+            raise refusal(node, "->* must stand alone in the SELECT list, not inside an expression.")
         fields = types.struct_fields(owner.type)
         if name not in fields:
             raise refusal(node, f"The STRUCT has no field {name}.", name_hint(name, fields, "fields"))
@@ -202,8 +202,8 @@ class _Compiler:
             return SqlExpression(f"list_extract({owner.sql}, {index.sql})", types.element_type(owner.type))
         if family(owner.type) == "MAP" and index.type == "VARCHAR":
             return SqlExpression(f"map_extract_value({owner.sql}, {index.sql})", types.element_type(owner.type))
-        message = f"{ksql_type_name(owner.type)} has no subscript of type {ksql_type_name(index.type)}."
-        raise refusal(node, message, "An ARRAY takes a number from 1, and a MAP takes a STRING.")
+        message = f"{ksql_type_name(owner.type)} cannot be indexed with a value of type {ksql_type_name(index.type)}."
+        raise refusal(node, message, "Index an ARRAY with a number from 1, and a MAP with a STRING.")
 
     def array(self, node: exp.Array) -> SqlExpression:
         elements = unified(self.each(node.expressions), "The elements")
@@ -246,7 +246,7 @@ def _as_time(operand: SqlExpression, type_: str) -> SqlExpression:
         try:
             text = (datetime(1970, 1, 1) + timedelta(milliseconds=time_ms)).isoformat(" ", "milliseconds")
         except OverflowError:
-            raise refusal_at(operand, f"{text!r} lies outside the years 1 to 9999.") from None
+            raise refusal_at(operand, f"The time {text!r} lies outside the years 1 to 9999.") from None
     return _put(operand.tree, result._replace(tree=cast_node(_typed(exp.Literal.string(text), "VARCHAR"), type_)))
 
 

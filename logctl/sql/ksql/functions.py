@@ -37,15 +37,16 @@ def call_function(
         message = f"{name}() is not deterministic: a replay of the same records would give another result."
         raise refusal(node, message, "Use ROWTIME for the time of a record, or write a constant.")
     if name in _UNSUPPORTED_AGGREGATES:
-        hint = f"The aggregates are {', '.join(AGGREGATES)}. {QUESTION_HINT}"
+        hint = f"The supported aggregates are {', '.join(AGGREGATES)}. {QUESTION_HINT}"
         raise refusal(node, f"The aggregate {name} is not supported.", hint)
     if name in ("EXPLODE", "CUBE_EXPLODE"):
-        raise refusal(node, f"The table function {name} is not supported.", "A SELECT without EMIT has unnest().")
+        hint = "Use unnest() in a SELECT without EMIT."
+        raise refusal(node, f"The table function {name} is not supported.", hint)
     if name in ("WINDOWSTART", "WINDOWEND"):
         raise refusal(node, f"{name} is a column, not a function.", "Leave out the parentheses.")
     if name not in FUNCTIONS:
         hint = name_hint(_KSQL_NAMES.get(name, name), [*FUNCTIONS, *AGGREGATES], "functions")
-        hint = hint if hint.endswith("?") else "docs/ksql.md lists the functions."
+        hint = hint if hint.endswith("?") else "docs/ksql.md lists the supported functions."
         raise refusal(node, f"The function {name} is not supported.", hint)
     arguments = compile_all(node.expressions)
     for form in FUNCTIONS[name]:
@@ -54,7 +55,8 @@ def call_function(
     given = ", ".join(ksql_type_name(argument.type) for argument in arguments)
     forms = " or ".join(f"{name}({', '.join(form.parameters.split())})" for form in FUNCTIONS[name])
     note = " LITERAL is a string in single quotes." if "LITERAL" in forms else ""
-    raise refusal(node, f"{name} does not take ({given}).", f"Write {forms.replace('SAME', 'ANY')}.{note}")
+    message = f"{name} does not take the argument types ({given})."
+    raise refusal(node, message, f"Write {forms.replace('SAME', 'ANY')}.{note}")
 
 
 def _with_carry(arguments: Sequence[SqlExpression]) -> str:
@@ -92,7 +94,7 @@ def _to_places(function: str, value: SqlExpression, places: SqlExpression | None
     if family(value.type) != "DECIMAL":
         return f"{function}({value.sql}, {places.sql})"
     if not places.sql.strip("(-)").isdigit():
-        raise refusal_at(places, f"{function.upper()} of a DECIMAL needs a constant number of places.")
+        raise refusal_at(places, f"{function.upper()} of a DECIMAL needs a constant number of decimal places.")
     return f"{function}(CAST({value.sql} AS {_with_carry([value])}), {places.sql})"
 
 
@@ -100,7 +102,7 @@ def _geo_distance(*arguments: SqlExpression) -> str:
     """The haversine formula."""
     unit = "KM" if len(arguments) == 4 else (string_literal(arguments[4]) or "").upper().removesuffix("S")
     if unit not in _EARTH_RADIUS:
-        raise refusal_at(arguments[4], "The unit of GEO_DISTANCE is 'KM' or 'MILES'.")
+        raise refusal_at(arguments[4], "The unit of GEO_DISTANCE must be 'KM' or 'MILES'.")
     lat1, lon1, lat2, lon2 = (f"radians({argument.sql})" for argument in arguments[:4])
     chord = f"pow(sin(({lat2} - {lat1}) / 2), 2) + cos({lat1}) * cos({lat2}) * pow(sin(({lon2} - {lon1}) / 2), 2)"
     bounded = f"list_transform([{chord}], lambda _n: CASE WHEN _n > 1 THEN 1 ELSE _n END)[1]"
@@ -125,7 +127,7 @@ def _array_concat(*arrays: SqlExpression) -> str:
 def _array_sort(array: SqlExpression, direction: SqlExpression | None = None) -> str:
     order = "ASC" if direction is None else (string_literal(direction) or "").upper()
     if order not in ("ASC", "DESC"):
-        raise refusal_at(direction or array, "The direction of ARRAY_SORT is 'ASC' or 'DESC'.")
+        raise refusal_at(direction or array, "The direction of ARRAY_SORT must be 'ASC' or 'DESC'.")
     return f"list_sort({array.sql}, '{order}', 'NULLS LAST')"
 
 

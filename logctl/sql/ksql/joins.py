@@ -25,7 +25,7 @@ def plan_join(clause: JoinClause, left: NamedInput, right: NamedInput) -> Stream
     table = right.relation
     if table.kind == "TABLE" and [keys[1].sql] != [right.column(key.name).sql for key in table.key_columns]:
         names = ", ".join(key.name for key in table.key_columns)
-        hint = "Compare with that column alone, or make a table with another key by GROUP BY."
+        hint = "Join on the PRIMARY KEY column alone, or use GROUP BY to create a table with another key."
         raise refusal(parsed[1], f"A join with the table {table.name} must use its whole PRIMARY KEY: {names}.", hint)
     type_ = unified(keys, "The two sides of the join condition")[0].type
     check_key_type(type_, position_of(clause.condition))
@@ -57,9 +57,11 @@ def _check_inputs(clause: JoinClause, left: NamedInput, right: NamedInput) -> No
     if left.alias == right.alias:
         raise refusal(position, f"Both inputs of the join are named {left.alias}.", "Give each input its own alias.")
     if left.relation.kind == "TABLE" and is_table:
-        raise refusal(position, "A join of two tables is not supported.", "A SELECT without EMIT can join them.")
+        hint = "A SELECT without EMIT can join two tables."
+        raise refusal(position, "A join of two tables is not supported.", hint)
     if left.relation.kind == "TABLE":
-        raise refusal(position, "A join of a table with a stream is not supported.", "Name the stream first.")
+        hint = "Put the stream after FROM, and the table after JOIN."
+        raise refusal(position, "A join with a table first and a stream second is not supported.", hint)
     if left.relation.topic == right.relation.topic:
         hint = "Copy the stream with CREATE STREAM ... AS SELECT, and join the copy."
         raise refusal(position, f"A join of the topic {left.relation.topic} with itself is not supported.", hint)
@@ -86,5 +88,6 @@ def _sides(condition: exp.Expression, scope: RowScope) -> list[exp.Expression]:
         for operand in operands
     ]
     if sorted(owners) != [["l"], ["r"]]:
-        raise refusal(condition, "Each side of the join condition must use the columns of one of the two inputs.")
+        message = "One side of the join condition must use only the left input's columns, the other only the right's."
+        raise refusal(condition, message)
     return operands if owners[0] == ["l"] else operands[::-1]

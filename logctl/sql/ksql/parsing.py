@@ -34,9 +34,9 @@ MAX_STATEMENT_CHARACTERS: Final = 250_000
 _STATEMENTS: Final = "SELECT, CREATE, INSERT, SHOW, LIST, DESCRIBE, DROP, TERMINATE, PAUSE, RESUME, SET and UNSET"
 _CONNECTORS: Final = "Use `logctl connector`."
 _REDEFINE: Final = "Drop the stream or table, then create it again."
-_FUNCTIONS: Final = "docs/ksql.md lists the functions."
-_VARIABLES: Final = "Write the value in the statement."
-_TYPES: Final = "Write the type in each column."
+_FUNCTIONS: Final = "docs/ksql.md lists the supported functions."
+_VARIABLES: Final = "Write values directly in the statement, without variables."
+_TYPES: Final = "Write the full type in each column definition."
 _UNSUPPORTED: Final = {
     "CREATE OR REPLACE": _REDEFINE,
     "CREATE SOURCE CONNECTOR": _CONNECTORS,
@@ -50,13 +50,13 @@ _UNSUPPORTED: Final = {
     "DROP TYPE": _TYPES,
     "DESCRIBE CONNECTOR": _CONNECTORS,
     "DESCRIBE FUNCTION": _FUNCTIONS,
-    "DESCRIBE SELECT": "Run the SELECT with LIMIT 0.",
+    "DESCRIBE SELECT": "Run the SELECT with LIMIT 0 to see its columns.",
     "SHOW CONNECTORS": _CONNECTORS,
     "SHOW CONNECTOR PLUGINS": _CONNECTORS,
     "SHOW SOURCE CONNECTORS": _CONNECTORS,
     "SHOW SINK CONNECTORS": _CONNECTORS,
     "SHOW FUNCTIONS": _FUNCTIONS,
-    "SHOW PROPERTIES": "The only property is 'auto.offset.reset'.",
+    "SHOW PROPERTIES": "The only property that SET accepts is 'auto.offset.reset'.",
     "SHOW TYPES": _TYPES,
     "SHOW VARIABLES": _VARIABLES,
     "PRINT": "Use `logctl record consume TOPIC`, or SELECT * FROM the topic.",
@@ -66,7 +66,7 @@ _UNSUPPORTED: Final = {
     "UNDEFINE": _VARIABLES,
     "RUN SCRIPT": "Use `logctl sql -f FILE`.",
     "SPOOL": "Redirect the output of `logctl sql`.",
-    "ASSERT": "Use a check in a playbook.",
+    "ASSERT": "To assert a condition, use a `check` step in a logctl playbook.",
     "UPDATE": "INSERT a row with the same key.",
     "DELETE": "Produce a tombstone for the key with `logctl record produce`.",
 }
@@ -76,14 +76,14 @@ def parse_statement(text: str) -> SqlStatement:
     """Raises UsageError. Lines count from the start of the text."""
     statements = split_statements(text)
     if not statements:
-        raise UsageError("The statement is empty.", f"The statements are {_STATEMENTS}.")
+        raise UsageError("The statement is empty.", f"The supported statements are {_STATEMENTS}.")
     if len(statements) > 1:
         raise UsageError(f"Line {statements[1].line}: A second statement starts here.", "Give one statement at a time.")
     if is_question(text):
         return QuestionStatement(statements[0].text)
     if len(text) > MAX_STATEMENT_CHARACTERS:
         message = f"The statement is longer than {MAX_STATEMENT_CHARACTERS} characters."
-        raise refusal(TextPosition(), message, "Split it into several statements.")
+        raise refusal(TextPosition(), message, "Split the statement into several shorter statements.")
     return _StatementParser(text).statement()
 
 
@@ -103,7 +103,7 @@ class _StatementParser(SelectParser):
             "DROP": self._drop,
         }
         if self.word() not in readers:
-            self.fail_expecting("a statement", f"The statements are {_STATEMENTS}.")
+            self.fail_expecting("a statement", f"The supported statements are {_STATEMENTS}.")
         statement = readers[self.word()]()
         if not self.is_at_end:
             if isinstance(statement, PushQuery | CreateAsSelect | InsertSelect):
@@ -136,7 +136,7 @@ class _StatementParser(SelectParser):
     def _relation_name(self) -> str:
         name = self.expect_name("the name of a stream or table")
         if self.word() in ("-", "."):
-            self.fail(f"A name with {self.word()} needs backticks.")
+            self.fail(f"A name that contains '{self.word()}' needs backticks.")
         return name
 
     def _create(self) -> SqlStatement:
@@ -160,12 +160,12 @@ class _StatementParser(SelectParser):
 
     def _column(self, kind: RelationKind) -> SqlColumn:
         if (self.word(), self.word(1)) == ("PRIMARY", "KEY"):
-            self.fail("PRIMARY KEY as a separate entry is not supported.", "Write it after the column's type.")
+            self.fail("PRIMARY KEY as a separate entry is not supported.", "Write PRIMARY KEY after the column's type.")
         name, type_ = self.expect_name("a column name"), self.expect_type()
         if self.word() in ("HEADER", "HEADERS", "NOT", "DEFAULT"):
             self.fail(f"{'NOT NULL' if self.word() == 'NOT' else self.word()} on a column is not supported.")
         if self.word() == ("PRIMARY" if kind == "STREAM" else "KEY"):
-            self.fail("A stream marks its key with KEY, and a table with PRIMARY KEY.")
+            self.fail("Mark a key column with KEY in a stream, and with PRIMARY KEY in a table.")
         return SqlColumn(name, type_, self.take("KEY") or self.take("PRIMARY", "KEY"))
 
     def _insert(self) -> SqlStatement:
@@ -230,5 +230,5 @@ class _StatementParser(SelectParser):
         position = self.position
         value = (self.take_string() or "").lower()
         if value not in ("earliest", "latest"):
-            raise refusal(position, "'auto.offset.reset' is either 'earliest' or 'latest', in single quotes.")
+            raise refusal(position, "'auto.offset.reset' must be 'earliest' or 'latest', in single quotes.")
         return SetOffsetReset(value == "earliest")

@@ -83,7 +83,7 @@ def _plan_inputs(
 
 def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
     if select.window is not None and not select.group_by:
-        raise refusal(select.window.position, "WINDOW needs GROUP BY.", "For one group, write GROUP BY 1.")
+        raise refusal(select.window.position, "WINDOW needs GROUP BY.", "For a single group, write GROUP BY 1.")
     if select.window is not None and source.kind == "TABLE":
         raise refusal(select.window.position, f"WINDOW needs a stream, but {source.name} is a table.")
     if select.having is not None and not select.group_by:
@@ -94,11 +94,11 @@ def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
         raise refusal(select.partition_by[0], "PARTITION BY cannot follow GROUP BY, which already sets the key.")
     if select.partition_by and source.kind == "TABLE":
         message = f"PARTITION BY needs a stream, but {source.name} is a table."
-        raise refusal(select.partition_by[0], message, "Give a table another key with GROUP BY.")
+        raise refusal(select.partition_by[0], message, "To change a table's key, use GROUP BY.")
     if source.window_size_ms is not None and (keys := select.group_by or select.partition_by):
         clause = "GROUP BY" if select.group_by else "PARTITION BY"
         message = f"{clause} over {source.name}, which has windowed keys, is not supported."
-        raise refusal(keys[0], message, "Query the original stream, or use a SELECT without EMIT.")
+        raise refusal(keys[0], message, "Query the stream before windowing, or use a SELECT without EMIT.")
 
 
 def _plan_groups(
@@ -109,7 +109,7 @@ def _plan_groups(
     columns = output_columns(select.items, rows, groups, has_window_columns=False)
     having = None if select.having is None else compile_condition(select.having, groups, "HAVING")
     if not groups.aggregates:
-        raise refusal(select.group_by[0], "GROUP BY needs an aggregate.", "Select one, such as COUNT(*).")
+        raise refusal(select.group_by[0], "GROUP BY needs an aggregate.", "Select an aggregate, such as COUNT(*).")
     window = None
     if (clause := select.window) is not None:
         default_ms = 0 if select.emit_final else max(DAY_MS - clause.size_ms, 0)

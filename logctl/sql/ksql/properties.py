@@ -15,14 +15,14 @@ _SUPPORTED: Final = (
     *("KAFKA_TOPIC", "VALUE_FORMAT", "KEY_FORMAT", "FORMAT", "PARTITIONS", "REPLICAS"),
     *("TIMESTAMP", "TIMESTAMP_FORMAT", "WINDOW_TYPE", "WINDOW_SIZE"),
 )
-_LATEST_SCHEMA: Final = "Leave out the columns to take them from the subject's latest schema."
+_LATEST_SCHEMA: Final = "Omit the column list to use the subject's latest schema in the schema registry."
 _HINTS: Final = {
-    "KEY": "Mark the column in the list of columns with KEY or PRIMARY KEY.",
+    "KEY": "Mark the key column in the column list with KEY or PRIMARY KEY.",
     "RETENTION_MS": "Set retention.ms on the topic.",
     "CLEANUP_POLICY": "Set cleanup.policy on the topic.",
     "VALUE_DELIMITER": "The delimiter is always a comma.",
     "KEY_DELIMITER": "The delimiter is always a comma.",
-    "WRAP_SINGLE_VALUE": "A single value column is always a field of an object.",
+    "WRAP_SINGLE_VALUE": "A record value with one column is always wrapped in an object with one field.",
     "VALUE_SCHEMA_ID": _LATEST_SCHEMA,
     "KEY_SCHEMA_ID": _LATEST_SCHEMA,
 }
@@ -42,7 +42,8 @@ def take_properties(cursor: TokenCursor) -> WithProperties:
     if "FORMAT" in given and given.keys() & {"KEY_FORMAT", "VALUE_FORMAT"}:
         raise refusal(given["FORMAT"].position, "FORMAT sets both formats: leave out KEY_FORMAT and VALUE_FORMAT.")
     if "TIMESTAMP_FORMAT" in given and "TIMESTAMP" not in given:
-        raise refusal(given["TIMESTAMP_FORMAT"].position, "TIMESTAMP_FORMAT needs TIMESTAMP, the name of the column.")
+        message = "TIMESTAMP_FORMAT needs the property TIMESTAMP, which names the timestamp column."
+        raise refusal(given["TIMESTAMP_FORMAT"].position, message)
     if topic := given.get("KAFKA_TOPIC"):
         check_topic_name(topic.text, topic.position)
     return WithProperties(
@@ -68,7 +69,7 @@ def _read_property(cursor: TokenCursor, given: dict[str, _Property]) -> None:
     position = cursor.position
     name = (cursor.take_string() or cursor.expect_name("a property")).upper()
     if name not in _SUPPORTED:
-        hint = _HINTS.get(name, f"The properties are {', '.join(_SUPPORTED)}.")
+        hint = _HINTS.get(name, f"The supported properties are {', '.join(_SUPPORTED)}.")
         raise refusal(position, f"The property {name} is not supported.", hint)
     if name in given:
         raise refusal(position, f"The property {name} is given twice.")
@@ -119,4 +120,4 @@ def _window_size_ms(kind: _Property | None, size: _Property | None) -> int | Non
             return size_ms
     except UsageError:
         pass
-    raise refusal(size.position, f"WINDOW_SIZE {size.text!r} is not a duration.", "Write it like '30 SECONDS'.")
+    raise refusal(size.position, f"WINDOW_SIZE {size.text!r} is not a duration.", "Write the size like '30 SECONDS'.")

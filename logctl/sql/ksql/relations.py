@@ -37,9 +37,11 @@ def declared_relation(statement: CreateRelation, schemas: SqlSchemas | None) -> 
         values = _registered(schemas, f"{topic}-value", value_format, position)
         if not values:
             hint = "List the columns in the statement, or produce a record with a schema first."
-            raise refusal(position, f"The schema registry has no columns for the subject {topic}-value.", hint)
+            message = f"The schema registry has no schema with fields under the subject {topic}-value."
+            raise refusal(position, message, hint)
     if not values:
-        hint = f"List the columns after the name. Only {', '.join(SCHEMA_FORMATS)} take them from the schema registry."
+        formats = ", ".join(SCHEMA_FORMATS)
+        hint = f"List the columns after {statement.name}. Only {formats} take columns from the schema registry."
         raise refusal(position, f"{statement.name} has no value columns.", hint)
     if statement.kind == "TABLE" and not keys:
         hint = "Declare the records' key as a column, such as ID STRING PRIMARY KEY."
@@ -80,7 +82,7 @@ def _with_columns(statement: CreateRelation, columns: tuple[SqlColumn, ...]) -> 
 def check_relation(relation: SqlRelation, position: TextPosition) -> None:
     names = [column.name for column in relation.columns]
     if repeated := repeated_name(names):
-        hint = "Rename one of them. Names must differ by more than case, also between key and value."
+        hint = "Rename one of the columns. Names must differ by more than case, also between key and value."
         raise refusal(position, f"{relation.name} has two columns named {repeated}.", hint)
     if reserved := next((name for name in names if name.upper() in RESERVED_COLUMNS), None):
         raise refusal(position, f"{reserved} is reserved and cannot name a column.", "Rename or remove the column.")
@@ -103,14 +105,15 @@ def check_key_type(type_: str, position: TextPosition) -> None:
 def _check_timestamp(relation: SqlRelation, name: str, position: TextPosition) -> None:
     known = {column.name: column.type for column in relation.columns}
     if name not in known:
-        message = f"TIMESTAMP names {name}, which is not a column of {relation.name}."
+        message = f"The property TIMESTAMP names {name}, which is not a column of {relation.name}."
         raise refusal(position, message, name_hint(name, known, "columns"))
     if known[name] not in ("BIGINT", "TIMESTAMP", "VARCHAR"):
-        message = f"The TIMESTAMP column {name} is {types.ksql_type_name(known[name])}."
+        message = f"The TIMESTAMP column {name} has the unsuitable type {types.ksql_type_name(known[name])}."
         raise refusal(position, message, "Use a BIGINT (milliseconds since 1970), TIMESTAMP or STRING column.")
     if (known[name] == "VARCHAR") != bool(relation.timestamp_format):
-        hint = "Give TIMESTAMP_FORMAT, such as 'yyyy-MM-dd HH:mm:ss', for a STRING column and for no other."
-        raise refusal(position, f"TIMESTAMP_FORMAT does not fit the type of the column {name}.", hint)
+        hint = "Give TIMESTAMP_FORMAT, such as 'yyyy-MM-dd HH:mm:ss', if and only if the column is a STRING."
+        problem = "does not fit the type of" if relation.timestamp_format else "is missing for"
+        raise refusal(position, f"TIMESTAMP_FORMAT {problem} the column {name}.", hint)
 
 
 @contextmanager
@@ -128,7 +131,7 @@ def _registered(
     if found is None:
         return []
     if found[0] != data_format:
-        raise refusal(position, f"The subject {subject} has the format {found[0]}, not {data_format}.")
+        raise refusal(position, f"The schema registry subject {subject} has the format {found[0]}, not {data_format}.")
     fields = _in_upper_case([(column.name, column.type) for column in found[1]], subject, position)
     return [SqlColumn(name, type_) for name, type_ in fields]
 
@@ -143,6 +146,6 @@ def _in_upper_case(fields: Sequence[tuple[str, str]], subject: str, position: Te
         return f"{element}[]" if types.family(type_) == "ARRAY" else types.map_type(element)
 
     if repeated := repeated_name([name for name, _ in fields]):
-        message = f"The schema of {subject} has two fields named {repeated}, which differ only by case."
+        message = f"The schema of subject {subject} has two fields named {repeated}, which differ only by case."
         raise refusal(position, message, "List the columns in the statement.")
     return [(name.upper(), converted(type_)) for name, type_ in fields]

@@ -53,12 +53,12 @@ class RowScope:
 
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         if is_aggregate(node):
-            hint = "An aggregate needs GROUP BY, and stands in SELECT or HAVING outside other aggregates."
+            hint = "An aggregate needs GROUP BY, and is allowed only in SELECT or HAVING, outside other aggregates."
             raise refusal(node, f"The aggregate {node.name} cannot be used here.", hint)
         if not isinstance(node, exp.Column):
             return None
         if isinstance(node.this, exp.Star):
-            raise refusal(node, f"{node.table}.* must be a whole item of the SELECT.")
+            raise refusal(node, f"{node.table}.* must stand alone in the SELECT list, not inside an expression.")
         if self.join_key is not None and (node.table, node.name) == ("", "ROWKEY"):
             return self.join_key
         owners = [each for each in self.inputs_of(node) if node.name in each.column_types]
@@ -66,7 +66,7 @@ class RowScope:
             raise self._unknown(node)
         if len(owners) > 1:
             choices = " or ".join(f"{each.alias}.{node.name}" for each in owners)
-            raise refusal(node, f"Both inputs have a column {node.name}.", f"Write {choices}.")
+            raise refusal(node, f"Both inputs of the join have a column {node.name}.", f"Write {choices}.")
         return owners[0].column(node.name)
 
     def inputs_of(self, node: exp.Column | exp.Star) -> list[NamedInput]:
@@ -80,14 +80,14 @@ class RowScope:
             is_column = any(alias in each.column_types for each in self.inputs)
             hint = name_hint(alias, [each.alias for each in self.inputs], "inputs")
             hint = f"Read a field of a STRUCT with {alias}->{node.name}." if is_column else hint
-            raise refusal(node, f"{alias} does not name one input of the query.", hint)
+            raise refusal(node, f"{alias} does not identify exactly one stream or table of the query.", hint)
         return found
 
     def _unknown(self, node: exp.Column) -> UsageError:
         inputs = self.inputs_of(node)
         hint = name_hint(node.name, [name for each in inputs for name in each.column_types], "columns")
         if node.name in WINDOW_COLUMNS:
-            hint = f"With a WINDOW clause, {node.name} stands in SELECT or HAVING outside aggregates."
+            hint = f"{node.name} needs a WINDOW clause, and is allowed only in SELECT or HAVING, outside aggregates."
         elif node.name == "ROWKEY":
             hint = "Declare the key as a column with KEY or PRIMARY KEY, and use that column's name."
         elif node.name != node.name.upper() and not hint.endswith("?"):
@@ -129,13 +129,13 @@ class GroupScope:
     def _refuse_column(self, node: exp.Column) -> SqlExpression:
         hint = f"Add {node.name} to GROUP BY, or use an aggregate such as LATEST_BY_OFFSET({node.name})."
         if any(sql.isdigit() for sql in self._groups):
-            hint += " In a continuous query, a number after GROUP BY is a constant, not a position."
+            hint += " In a continuous query, a number after GROUP BY is a constant, not a column position."
         raise refusal(node, f"The column {node.name} is neither in GROUP BY nor inside an aggregate.", hint)
 
     def _aggregate(self, node: exp.Expression) -> SqlExpression:
         name, arguments = cast(AggregateFunction, node.name), node.expressions
         if self._rows.inputs[0].relation.kind == "TABLE" and name not in ("COUNT", "SUM", "AVG"):
-            message = f"{name} over a table is not supported: it cannot take back a row that changes."
+            message = f"{name} over a table is not supported: the aggregate cannot retract an updated row's old value."
             raise refusal(node, message, "Over a table, use COUNT, SUM or AVG.")
         if name.endswith("_BY_OFFSET") and arguments[1:] == [exp.true()]:  # "ignore nulls", which is the default
             arguments = arguments[:1]
@@ -165,7 +165,7 @@ def _aggregate_type(node: exp.Expression, argument_type: str) -> str:
     elif name in ("MIN", "MAX"):
         fits = fits and not types.is_nested(argument_type)
     if not fits:
-        message = f"{name} does not take {types.ksql_type_name(argument_type)}."
+        message = f"{name} does not take an argument of type {types.ksql_type_name(argument_type)}."
         raise refusal(node, message, "Convert the argument with CAST.")
     if name == "SUM" and types.family(argument_type) == "DECIMAL":
         return types.decimal_type(types.MAX_PRECISION, types.decimal_digits(argument_type)[1])

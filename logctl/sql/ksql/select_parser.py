@@ -26,7 +26,7 @@ _UNSUPPORTED_CLAUSES: Final = {
     "USING": ("USING", "Write ON left.column = right.column."),
     "TABLESAMPLE": ("TABLESAMPLE", QUESTION_HINT),
     "LATERAL": ("LATERAL", QUESTION_HINT),
-    "FOR": ("FOR", "A join with a table already reads the table as of each record's ROWTIME."),
+    "FOR": ("A FOR clause", "A join with a table already reads the table as of each record's ROWTIME."),
 }
 
 
@@ -43,7 +43,8 @@ class SelectParser(ExpressionParser):
         source = self._from_item()
         join = self._join()
         if self.word() in _JOIN_WORDS:
-            self.fail("A join of more than two inputs is not supported.", "Join the first two in a query of their own.")
+            hint = "Join the first two inputs in a separate query."
+            self.fail("A join of more than two inputs is not supported.", hint)
         window = self._window() if self.word() == "WINDOW" else None
         where = self.expect_expression() if self.take("WHERE") else None
         group_by = self._key_expressions() if self.take("GROUP", "BY") else ()
@@ -80,12 +81,12 @@ class SelectParser(ExpressionParser):
         if self.word() == "(":
             self.fail(f"The table function {name} is not supported in a continuous query.")
         if self.word() in ("-", "."):
-            hint = "A continuous query reads streams and tables. Declare one over the topic with CREATE STREAM."
-            self.fail(f"A name with {self.word()} needs backticks.", hint)
+            hint = "A continuous query reads streams and tables. Declare a stream over the topic with CREATE STREAM."
+            self.fail(f"A name that contains '{self.word()}' needs backticks.", hint)
         is_clause = self.word() in (*_JOIN_WORDS, *_CLAUSE_WORDS, *_UNSUPPORTED_CLAUSES)
         alias = self.expect_name("an alias") if self.take("AS") or (self.is_at_name and not is_clause) else name
         if self.word() == ",":
-            self.fail("A join with a comma is not supported.", "Write JOIN ... ON.")
+            self.fail("A comma between inputs after FROM is not supported.", "Write JOIN ... ON.")
         return FromItem(name, alias, position)
 
     def _join(self) -> JoinClause | None:
@@ -132,7 +133,7 @@ class SelectParser(ExpressionParser):
         grace_ms = self.expect_duration_ms() if self.take(",", "GRACE", "PERIOD") else None
         if self.take(","):
             if self.word() == "RETENTION":
-                hint = "Remove RETENTION. A window leaves the state when it closes; retention.ms limits the topic."
+                hint = "Remove RETENTION. A closed window's state is dropped; retention.ms limits the result topic."
                 self.fail("RETENTION in a window is not supported.", hint)
             self.fail_expecting("GRACE PERIOD")
         self.expect(")")
@@ -146,7 +147,8 @@ class SelectParser(ExpressionParser):
     def _key_expressions(self) -> tuple[exp.Expression, ...]:
         """A list, which may stand in parentheses."""
         if self.word() in ("ROLLUP", "CUBE", "GROUPING", "ALL"):
-            self.fail(f"BY {self.word()} is not supported in a continuous query.", "List the expressions.")
+            hint = "List the key expressions after GROUP BY or PARTITION BY."
+            self.fail(f"{self.word(-2)} BY {self.word()} is not supported in a continuous query.", hint)
         if self.word() == "(" and self._has_comma_in_parentheses():
             return self.enclosed(self.expect_expression)
         return self.separated(self.expect_expression)

@@ -44,19 +44,21 @@ def with_new_sink(
 ) -> QueryPlan:
     properties, position = statement.properties, statement.select.position
     if plan.sink.kind != statement.kind:
-        reason = "GROUP BY or a table after FROM gives a table; every other query gives a stream"
+        reason = "a query with GROUP BY or with a table after FROM gives a table, and any other query gives a stream"
         message = f"The result of this query is a {plan.sink.kind.lower()}: {reason}."
         raise refusal(position, message, f"Write CREATE {plan.sink.kind}.")
     if properties.window_size_ms is not None:
-        raise refusal(properties.position, "WINDOW_TYPE and WINDOW_SIZE come from the query.", "Remove them.")
+        message = "WINDOW_TYPE and WINDOW_SIZE cannot be set in CREATE ... AS SELECT: the query determines the window."
+        raise refusal(properties.position, message, "Remove both properties.")
     _check_distinct(columns)
     for name, _, place in columns:
         if name.upper() in RESERVED_COLUMNS:
-            raise refusal(place, f"{name} is reserved and cannot name a column.", "Give it another name with AS.")
+            raise refusal(place, f"{name} is reserved and cannot name a column.", "Rename the column with AS.")
     key_columns = [_selected_key(key, columns, position) for key in keys]
     ordered = [*key_columns, *(column for column in columns if not any(column is key for key in key_columns))]
     if len(ordered) == len(key_columns):
-        raise refusal(position, "The query selects only key columns.", "Select a value too, such as AS_VALUE(key).")
+        hint = "Also select a column for the record value; AS_VALUE(key) copies a key column into the value."
+        raise refusal(position, "The query selects only key columns.", hint)
     sink = plan.sink._replace(
         name=statement.name,
         topic=properties.topic or statement.name,
@@ -80,14 +82,14 @@ def with_existing_sink(
         subject = target.name if target.kind == "TABLE" else "the result of the query"
         raise refusal(position, f"INSERT INTO ... SELECT works on streams, but {subject} is a table.")
     if target.window_size_ms != plan.sink.window_size_ms:
-        raise refusal(position, f"The keys of {target.name} and of the query do not have the same window.")
+        raise refusal(position, f"The stream {target.name} and the query's result differ in their keys' window size.")
     _check_no_loop(plan, target, position)
     _check_distinct(columns)
     selected = {column.name: column for column in columns}
     if selected.keys() != {column.name for column in target.columns}:
         wanted = ", ".join(column.name for column in target.columns)
         message = f"The query gives the columns {', '.join(selected)}, but {target.name} has {wanted}."
-        raise refusal(position, message, "Select each column of the stream, and name it with AS.")
+        raise refusal(position, message, "Select each column of the target stream, and name it with AS.")
     outputs = tuple(_fitted(selected[column.name], column.type) for column in target.columns)
     return plan._replace(sink=target, outputs=outputs)
 
@@ -98,16 +100,17 @@ def _fitted(column: OutputColumn, type_: str) -> SqlExpression:
         return value
     sql = cast_sql(value.sql, value.type, type_)
     if sql is None or types.common_type(type_, value.type) != type_:
-        message = f"{column.name} is {types.ksql_type_name(value.type)} in the query"
+        message = f"The column {column.name} has the type {types.ksql_type_name(value.type)} in the query"
         hint = "Convert the value with CAST."
-        raise refusal(column.position, f"{message}, but {types.ksql_type_name(type_)} in the stream.", hint)
+        raise refusal(column.position, f"{message}, but {types.ksql_type_name(type_)} in the target stream.", hint)
     return SqlExpression(sql, type_, None if value.tree is None else cast_node(value.tree, type_))
 
 
 def _selected_key(key: ResultKey, columns: Sequence[OutputColumn], position: TextPosition) -> OutputColumn:
     found = key.find(columns)
     if not found:
-        raise refusal(position, f"The SELECT must include {key.label}.", "It becomes the key of the result's records.")
+        hint = "Add it to the SELECT list: it becomes the key of the result's records."
+        raise refusal(position, f"The SELECT must include {key.label}.", hint)
     if len(found) > 1:
         hint = "Copy a key into the value with AS_VALUE(key) AS name."
         raise refusal(found[1].position, f"The SELECT includes {key.label} more than once.", hint)
@@ -126,7 +129,7 @@ def _key_format(inherited: DataFormat, keys: Sequence[OutputColumn]) -> DataForm
 def _check_distinct(columns: Sequence[OutputColumn]) -> None:
     if repeated := repeated_name([column.name for column in columns]):
         position = [column.position for column in columns if column.name == repeated][-1]
-        raise refusal(position, f"The SELECT has two columns named {repeated}.", "Give one another name with AS.")
+        raise refusal(position, f"The SELECT has two columns named {repeated}.", "Rename one of the columns with AS.")
 
 
 def _check_no_loop(plan: QueryPlan, sink: SqlRelation, position: TextPosition) -> None:

@@ -34,12 +34,12 @@ def _checked_pattern(pattern: SqlExpression) -> str:
 
 def _checked_group(pattern: SqlExpression, group: SqlExpression | None) -> str:
     if group is not None and not re.fullmatch("[0-9]", group.sql):
-        raise refusal_at(group, "The group of a regular expression must be a constant from 0 to 9.")
+        raise refusal_at(group, "A capture group number must be a constant from 0 to 9.")
     number = "0" if group is None else group.sql
     text = string_literal(pattern)
     probe = f"SELECT regexp_extract_all('', '(?:' || ? || ')|', {number})"
     if text is not None and number != "0" and duckdb_refusal(probe, text):
-        raise refusal_at(group or pattern, f"The regular expression has no group {number}.")
+        raise refusal_at(group or pattern, f"The regular expression has no capture group {number}.")
     return number
 
 
@@ -54,7 +54,8 @@ def _regexp_replace(text: SqlExpression, pattern: SqlExpression, replacement: Sq
         if found[2]:
             return "\\" + _checked_group(pattern, replacement._replace(sql=found[2]))
         if found[1] is None:
-            raise refusal_at(replacement, r"In a replacement, write a group as $1, a dollar as \$, a backslash as \\.")
+            message = r"In REGEXP_REPLACE's replacement, write a group as $1, a dollar as \$, a backslash as \\."
+            raise refusal_at(replacement, message)
         return "\\\\" if found[1] == "\\" else found[1]
 
     checked = _checked_pattern(pattern)
@@ -66,7 +67,8 @@ def _extract_json_field(text: SqlExpression, path: SqlExpression) -> str:
     written = string_literal(path) or ""
     steps = list(_JSON_STEP.finditer(written))
     if written != "$" + "".join(step.group() for step in steps):
-        raise refusal_at(path, f"The JSON path {written[:80]!r} is not supported.", "Write it like '$.items[0].name'.")
+        hint = "Write the path like '$.items[0].name'."
+        raise refusal_at(path, f"The JSON path {written[:80]!r} is not supported.", hint)
     converted = "".join(f"[{step[2]}]" if step[2] else f'."{step[1] or step[3] or step[4]}"' for step in steps)
     return f"json_extract_string(TRY_CAST({text.sql} AS JSON), {quote_text('$' + converted)})"
 

@@ -74,7 +74,8 @@ def _offset_text(letters: str, local: str, zone: int | str, pattern: SqlExpressi
     if letters == "z" and zone == 0:
         return "'UTC'"
     if letters not in ("X", "XX", "XXX", "Z"):
-        raise refusal_at(pattern, f"The time pattern has the unsupported part {letters}.", "Use XXX for the offset.")
+        hint = "Use XXX for the UTC offset."
+        raise refusal_at(pattern, f"The time pattern has the unsupported part {letters}.", hint)
     minutes = f"date_diff('minute', _t, {local})"
     sign = f"CASE WHEN {minutes} < 0 THEN '-' ELSE '+' END"
     text = f"printf('%s%02d{':' * (letters == 'XXX')}%02d', {sign}, abs({minutes}) // 60, abs({minutes}) % 60)"

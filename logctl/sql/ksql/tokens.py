@@ -54,7 +54,7 @@ class TokenCursor(Parser):
     def _tokenize(self, text: str) -> list[Token]:
         for lexeme in lexemes(text):
             if lexeme.kind == "unclosed":
-                kind = "comment" if lexeme.text.startswith("/*") else "quotation"
+                kind = "comment" if lexeme.text.startswith("/*") else "quoted string or name"
                 raise refusal(self._position_at(lexeme.start), f"This {kind} is not closed.")
             if lexeme.text in ("{", "$"):
                 hint = "Variables such as ${name} are not supported: write the value in the statement."
@@ -64,7 +64,7 @@ class TokenCursor(Parser):
         try:
             tokens = _KsqlTokenizer().tokenize(text)
         except TokenError:
-            raise refusal(self._position_at(0), "The statement has a quotation that KSQL cannot read.") from None
+            raise refusal(self._position_at(0), "The statement has a malformed quoted string or name.") from None
         while tokens and tokens[-1].token_type == TokenType.SEMICOLON:
             tokens.pop()
         for token in tokens:
@@ -151,7 +151,8 @@ class TokenCursor(Parser):
     def expect_name(self, expected: str) -> str:
         if not self.is_at_name:
             is_reserved = self.word() in RESERVED_WORDS or self.word() in _OPERATOR_WORDS
-            self.fail_expecting(expected, f"As a name, write `{self.word()}` in backticks." if is_reserved else "")
+            hint = f"To use this reserved word as a name, write `{self.word()}` in backticks."
+            self.fail_expecting(expected, hint if is_reserved else "")
         name = self.word() or self._curr.text
         if not name or not name.isprintable():
             self.fail("A name cannot be empty or hold control characters.")
@@ -190,7 +191,8 @@ class TokenCursor(Parser):
         if self.take("DECIMAL"):
             digits = self.enclosed(lambda: self.expect_integer("a number of digits"))
             if len(digits) != 2 or not 1 <= digits[0] <= MAX_PRECISION or digits[1] > digits[0]:
-                raise refusal(position, f"DECIMAL needs a precision from 1 to {MAX_PRECISION} and a scale up to it.")
+                message = f"DECIMAL needs a precision from 1 to {MAX_PRECISION} and a scale up to the precision."
+                raise refusal(position, message)
             return decimal_type(*digits)
         with self.nested():
             return self._nested_type(position)

@@ -80,7 +80,7 @@ def _value(node: exp.Expression, type_: str, column: str) -> str:
     fits = _holds(type_, number) if number is not None else types.common_type(type_, value.type) == type_
     if sql is None or not fits:
         given = types.ksql_type_name(value.type) if number is None else number
-        message = f"The column {column} needs {types.ksql_type_name(type_)} here, which cannot hold {given}."
+        message = f"A value for the column {column} must fit the type {types.ksql_type_name(type_)}; {given} does not."
         raise refusal(node, message, "Correct the value, or convert it with CAST.")
     return sql
 

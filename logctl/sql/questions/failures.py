@@ -39,7 +39,7 @@ def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlErr
         )
     if (unknown := _UNKNOWN_FUNCTION.search(text)) and _is_ksql_function(name := unknown[1].upper()):
         return UsageError(
-            f"{name} is a function of KSQL, and a SELECT without EMIT takes DuckDB's functions",
+            f"{name} is a KSQL function, but a SELECT without EMIT runs in DuckDB and accepts only DuckDB's functions",
             "use DuckDB's function, such as strftime(epoch_ms(ROWTIME), '%H:%M') for a time as text, or add EMIT "
             "CHANGES to a SELECT from a declared stream or table",
         )

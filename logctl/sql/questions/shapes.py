@@ -191,7 +191,8 @@ class FieldShape:
         if self.form == "VARCHAR" and "numbers" in self.kinds:
             return [f"field {path} has numbers that need more than {DECIMAL_DIGITS} digits, so its type is VARCHAR"]
         if self.form == "VARCHAR" and "strings" not in self.kinds:
-            return [f"field {path} is JSON text: its names or its depth do not fit a STRUCT; use ->> to read into it"]
+            reason = "a STRUCT cannot represent its member names or nesting depth"
+            return [f"field {path} is read as JSON text: {reason}; use ->> to read a member"]
         return [remark for suffix, child in self.children.items() for remark in child.remarks(path + suffix)]
 
 

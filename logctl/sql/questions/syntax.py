@@ -65,7 +65,7 @@ class QuestionSyntax:
             else:
                 self._visit(tree["statements"], frozenset())
         except RecursionError:
-            raise UsageError("the SELECT is nested too deeply", "split it up with WITH") from None
+            raise UsageError("the SELECT is nested too deeply", "move subqueries into a WITH clause") from None
         if len(self.tables) > MOST_TABLES:
             raise UsageError(f"the SELECT reads {len(self.tables)} tables; at most {MOST_TABLES} are supported")
         self.needs_all_columns |= any(table.visible_name.lower() in self._whole_names for table in self.tables)

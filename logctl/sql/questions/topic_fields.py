@@ -126,13 +126,14 @@ class TopicFields:
         if self.needs_all and self.has_too_many:
             raise UsageError(
                 f"the values of topic {self.topic} have more than {MOST_FIELDS:,} different fields",
-                "name the columns instead of *, or select _value",
+                "name the columns instead of *, or select _value (the whole record value)",
             )
         needed = [column for column in self.all_columns() if self.needs_all or column.name.lower() in self.lower_names]
         for column in needed:
             if len(column.spellings) > MOST_SPELLINGS:
                 raise UsageError(
-                    f"topic {self.topic} has more than {MOST_SPELLINGS} spellings of the field {column.field!r}",
+                    f"topic {self.topic} has more than {MOST_SPELLINGS} spellings of the field {column.field!r} "
+                    "that differ only by case",
                     f"read a single spelling with _value ->> {quote_text(column.field)}",
                 )
         return needed
@@ -153,7 +154,7 @@ class TopicFields:
         needed = [column for column in columns if self.needs_all or column.name.lower() in self.lower_names]
         needed_names = {name.lower() for column in needed for name in (column.field, column.name)} | self.lower_names
         remarks = [
-            f"field {column.field!r} is the column {column.name}, because its name is ambiguous in SQL"
+            f"field {column.field!r} is read as column {column.name}, because the field's name is ambiguous in SQL"
             for column in columns
             if column.name != column.field and column.field.lower() in needed_names
         ]
@@ -165,11 +166,11 @@ class TopicFields:
     def _spelling_remarks(self, column: FieldColumn) -> list[str]:
         if len(column.spellings) == 1:
             return []
-        remark = f"the fields {', '.join(map(repr, column.spellings))} differ only by case and are one column"
+        remark = f"the fields {', '.join(map(repr, column.spellings))} differ only by case and are read as one column"
         if (place := self.doubled.get(column.field)) is not None:
             remark += (
                 f"; some records have values in several of these fields (partition {place[0]}, offset {place[1]}), "
-                "and only the first field in this list counts"
+                "and only the value of the first listed field is used"
             )
         return [f"{remark}; read a single field with _value ->> {quote_text(column.spellings[-1])}"]
 

@@ -83,7 +83,8 @@ class MoveEffect(NamedTuple):
         sizes = self.moves.copied_bytes
         sentence = f"{moved} {amount(len(sizes), 'partition')}, {copied} {size_text(sum(sizes.values()))}"
         if arrived := self.moves.arrived_bytes:
-            sentence += f"; {count_text(len(arrived))} of {count_text(len(arrived) + len(sizes))} moved earlier"
+            total = amount(len(arrived) + len(sizes), "partition")
+            sentence += f"; {count_text(len(arrived))} of {total} moved earlier"
         return sentence
 
     def lines(self, width: int, *, is_done: bool = False) -> list[Line]:

@@ -159,7 +159,7 @@ ACTIONS: Final[Sequence[Action]] = (
     Action("sort-next", "Sort by the next column", _table(_sort(1)), ">", hint=False),
     Action("sort-before", "Sort by the previous column", _table(_sort(-1)), "<", hint=False),
     Action("sort-flip", "Reverse the sort order", _table(_flip), "o", hint=False),
-    Action("faults", "Only rows with faults", _app(_toggle("faults_only")), "z", hint=False),
+    Action("faults", "Show only rows with faults", _app(_toggle("faults_only")), "z", hint=False),
     Action("internal", "Show or hide internal topics and groups", _app(_toggle("internal")), "i", hint=False),
     Action("wide", "Show or hide extra columns", _app(_toggle("wide", columns=True)), "w", hint=False),
     Action("refresh", "Refresh now", _app(lambda app: app.collector.read_now()), "r", hint=False),

@@ -225,13 +225,13 @@ class Job:
 
     def _interruption(self) -> Cancelled:
         if not isinstance(self.effect, MoveEffect):
-            return Cancelled("the job was interrupted; steps already sent to the cluster stay in effect")
+            return Cancelled("the job was interrupted; changes already sent to the cluster stay in effect")
         try:
             with self.cluster.connect(FrontEnd(), _STOP_TIMEOUT_S / 2) as session:
                 self.still_moving, sentence = moves_left(session, self.effect.moves.copied_bytes, self.progress.waiting)
         except LogctlError:
-            hint = "type :reassignments to see their progress"
-            return Cancelled("stopped following the job; reassignments that have started continue", hint)
+            hint = "type :reassignments to see the progress"
+            return Cancelled("the dashboard stopped following the job; started reassignments continue", hint)
         return Cancelled(sentence)
 
     def _connect(self) -> AbstractContextManager[Session]:

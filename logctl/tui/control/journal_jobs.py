@@ -21,7 +21,7 @@ def undo(dashboard: DashboardApp, plan_id: str) -> None:
     record = read_history(Journal()).find(plan_id)
     record.refuse_unsettled("undone")
     if not has_way_back(record.plan()):
-        raise Declined(f"{plan_id} cannot be undone: none of its steps is reversible")
+        raise Declined(f"plan {plan_id} cannot be undone: none of its steps is reversible")
     command = dashboard.shell_command(f"logctl audit undo {plan_id}")
     dashboard.start_job(
         f"undo {plan_id}",

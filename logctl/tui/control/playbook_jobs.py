@@ -56,7 +56,7 @@ class PlaybookJobRun(ChecklistRun):
         planned = PlaybookPlanner(session, nodes=self._nodes).whole(playbook, dict(values))
         if planned.refusals:
             first = planned.refusals[0]
-            raise OperationFailed(f"step {first.key} would be refused: {'; '.join(first.sentences)}")
+            raise OperationFailed(f"playbook step {first.key} would be refused: {'; '.join(first.sentences)}")
         self.plan = planned.whole()._replace(warnings=planned.warnings)
         self.only_reads = only_reads(playbook.steps)
         unlisted = (TOLD, NOTHING) if self.only_reads else (TOLD,)
@@ -89,7 +89,7 @@ class PlaybookJobRun(ChecklistRun):
         if isinstance(event, PlaybookRetries):
             return f"step {event.key}: {event.sentence}"
         if isinstance(event, PlaybookRollsBack):
-            return "a step has failed: the earlier steps are being undone"
+            return "a playbook step has failed: the earlier steps are being undone"
         if isinstance(event, PlaybookWaits):
             sentence = f"waiting up to {duration_text(round(event.left_s) * 1000)}: {event.sentence}"
             for step in self.checklist.steps:

@@ -37,7 +37,7 @@ def switch(app: DashboardApp, context: str) -> None:
 
 def _say_slow(app: DashboardApp, context: str) -> None:
     if app.wanted_context == context:
-        app.say(f"{context} does not answer yet; the dashboard switches once it connects", error=True)
+        app.say(f"context {context} does not answer yet; the dashboard switches once connected", error=True)
 
 
 def _reach(app: DashboardApp, context: str) -> None:

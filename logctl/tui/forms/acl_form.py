@@ -32,7 +32,7 @@ _PRODUCER: Final = "acl preset producer"
 _ROLES: Final = {"allow": "allow", _CONSUMER: "consumer", _PRODUCER: "producer", "deny": "deny"}
 _ROLE_HELP: Final = {
     "allow": "Allow the chosen operations on a resource.",
-    _CONSUMER: "Consumer access: read and describe on the topics, and read on its group.",
+    _CONSUMER: "Consumer access: read and describe on the topics, and read on the consumer group.",
     _PRODUCER: "Producer access: write, describe and create on the topics.",
     "deny": "Deny the chosen operations, even if other ACLs allow them.",
 }
@@ -60,11 +60,10 @@ class AclForm(HandMadeForm):
         role, resource = values["role"], _resource(values)
         is_preset, has_names = role in (_CONSUMER, _PRODUCER), resource != "cluster"
         principal = "A user name, or a principal with its type; User:* is everyone."
-        prefixed = "Also cover every name that starts with the given name."
+        prefixed = "Apply the ACLs to every resource whose name starts with the given name."
         operations = {name: name for name in _operations(resource)}
-        names = FormField(
-            "names", "Name", FieldKind.LIST, f"The {_RESOURCES[resource]}s; * stands for all.", "name or *"
-        )
+        covered = f"The {_RESOURCES[resource]}s that the ACLs apply to; * stands for all."
+        names = FormField("names", "Name", FieldKind.LIST, covered, "name or *")
         comma = ANY_COMMA if resource == "topic" else LAST_COMMA
         names = names._replace(names=resource if resource in ("topic", "group") else "", comma=comma)
         return [
@@ -79,14 +78,14 @@ class AclForm(HandMadeForm):
             ),
             FormField("role", "Access", FieldKind.CHOICE, _ROLE_HELP[role], options=_ROLES),
             FormField(
-                "resource", "Resource", FieldKind.CHOICE, "The type of resource.", "", _RESOURCES, is_hidden=is_preset
+                "resource", "Resource", FieldKind.CHOICE, "The ACL resource type.", "", _RESOURCES, is_hidden=is_preset
             ),
             names._replace(label="Topic" if is_preset else "Name", is_hidden=not has_names),
             FormField(
                 "group",
                 "Group",
                 FieldKind.LIST,
-                "The consumer's group.",
+                "The consumer group that the principal may use.",
                 "name or *",
                 names="group",
                 is_hidden=role != _CONSUMER,
@@ -95,7 +94,7 @@ class AclForm(HandMadeForm):
                 "operation",
                 "Operations",
                 FieldKind.TOGGLES,
-                "Toggle operations, or type them: read,describe.",
+                "Select the ACL's operations, or type a list such as read,describe.",
                 "",
                 operations,
                 is_hidden=is_preset,
@@ -122,7 +121,7 @@ class AclForm(HandMadeForm):
         if values["role"] == _CONSUMER:
             require(values, "group", "name the consumer's group")
         elif values["role"] != _PRODUCER:
-            require(values, "operation", "choose the operations")
+            require(values, "operation", "choose at least one operation")
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         from logctl.admin.access.acls import Grant

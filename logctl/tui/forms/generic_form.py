@@ -36,7 +36,7 @@ _LABELS: Final = {
     "batch": "Partitions at a time",
     "blocking": "Allow outage",
     "broker_defaults": "All brokers",
-    "by_duration": "To this long ago",
+    "by_duration": "Time before now",
     "client": "Client id",
     "client_defaults": "Default client id",
     "data": "Data folder",
@@ -133,10 +133,10 @@ class GenericForm(FormModel):
             return [field._replace(kind=FieldKind.CHOICE, options=optional | {name: name for name in named})]
         field = field._replace(names=self._names(argument))
         if argument.type is dict:
-            return [field._replace(kind=FieldKind.PAIRS, help=f"{field.help} Separate several with blanks.")]
+            return [field._replace(kind=FieldKind.PAIRS, help=f"{field.help} Separate pairs with spaces.")]
         if argument.type is tuple:
             comma = _comma(argument, field.names)
-            separators = "blanks" if comma == LAST_COMMA else "commas or blanks"
+            separators = "spaces" if comma == LAST_COMMA else "commas or spaces"
             return [field._replace(kind=FieldKind.LIST, comma=comma, help=f"{field.help} Separate with {separators}.")]
         return [field]
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 _THROTTLE: Final = FormField(
     "throttle",
     "Throttle",
-    help="Bytes/s per broker, such as 50MiB; 'auto' adapts to the load; 'none' is full speed.",
+    help="Copy limit in bytes/s per broker, such as 50MiB; 'auto' adapts to the load; 'none' is full speed.",
     placeholder="auto",
     names="throttle",
 )
@@ -32,7 +32,7 @@ _GOALS: Final = {
 }
 _NODE_ACTIONS: Final = {"node drain": "drain", "node decommission": "decommission", "node restart": "restart"}
 _NODE_HELP: Final = {
-    "node drain": "Move all replicas to the other brokers. The node keeps running.",
+    "node drain": "Move the node's replicas to the other brokers. The node keeps running.",
     "node decommission": "Remove the node from the cluster permanently.",
     "node restart": "Stop and start a node, and wait until its replicas are in sync.",
 }
@@ -59,9 +59,9 @@ class MoveForm(HandMadeForm):
         return {"broker": partial(list_names, "broker")}
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
-        partitions = "Topics, each with optional partitions: orders or orders:0,1."
+        partitions = "The topics or partitions to move, such as orders or orders:0,1."
         brokers = (
-            "The brokers that hold the replicas afterwards. The first that you choose becomes the preferred leader."
+            "The brokers that hold the replicas after the move. The first broker chosen becomes the preferred leader."
         )
         options = _broker_options(self.facts.get("broker", ()), self._given_brokers)
         return [
@@ -74,8 +74,8 @@ class MoveForm(HandMadeForm):
         return change_request("partition move", **{**values, "to": ",".join(values["to"]) or None})
 
     def check(self, values: FieldValues) -> None:
-        require(values, "partitions", "name the partitions")
-        require(values, "to", "choose the brokers")
+        require(values, "partitions", "name the partitions to move")
+        require(values, "to", "choose the target brokers")
 
 
 class RebalanceForm(HandMadeForm):
@@ -94,20 +94,22 @@ class RebalanceForm(HandMadeForm):
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         drains = values["goal"] == "drain"
         goals = {"balance": "balance", "drain": "drain"}
+        about = "Even out the load, or move all replicas off some brokers."
+        drained = "Move all replicas off these brokers."
         brokers = _broker_options(self.facts.get("node", ()), self._given_brokers)
         return [
-            FormField("goal", "Goal", FieldKind.CHOICE, "Balance the brokers, or drain some brokers.", options=goals),
+            FormField("goal", "Goal", FieldKind.CHOICE, about, options=goals),
             FormField(
                 "by",
                 "Even out",
                 FieldKind.CHOICE,
-                "The measure to balance across brokers.",
+                "The quantity that should be about equal on all brokers.",
                 "",
                 _GOALS,
                 is_hidden=drains,
             ),
             FormField(
-                "drain", "Brokers", FieldKind.TOGGLES, "The brokers to empty.", "", brokers, is_hidden=not drains
+                "drain", "Brokers", FieldKind.TOGGLES, drained, "", brokers, is_hidden=not drains
             ),
             _THROTTLE,
         ]

@@ -27,7 +27,7 @@ _TARGETS: Final = {
 }
 _TYPED: Final = {
     "time": FormField(
-        "time", "Time", help="Reset to this time: 5m, 2h or 1d ago, or 2026-01-31T12:00 (UTC).", placeholder="5m ago"
+        "time", "Time", help="Reset offsets to a time, such as 2h ago or 2026-01-31T12:00 (UTC).", placeholder="5m ago"
     ),
     "to_offset": FormField("to_offset", "Offset", help="The new offset for every partition.", placeholder="number"),
     "shift_by": FormField(
@@ -58,16 +58,16 @@ class ResetForm(HandMadeForm):
         return values
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
-        topics_help = "Topics, each with optional partitions: orders or orders:0,1."
+        topics_help = "The topics or partitions to reset, such as orders or orders:0,1."
         typed = [field._replace(is_hidden=values["target"] != name) for name, field in _TYPED.items()]
         return [
-            FormField("groups", "Group", FieldKind.LIST, "The groups to reset.", names="group"),
+            FormField("groups", "Group", FieldKind.LIST, "The groups whose offsets are reset.", names="group"),
             FormField(
                 "topic",
                 "Topics",
                 FieldKind.LIST,
                 topics_help,
-                "all that the group reads",
+                "all topics of the group",
                 {},
                 "topic",
                 COMMA_BEFORE_TOPIC,
@@ -114,7 +114,7 @@ class ResetForm(HandMadeForm):
             if state is None:
                 lines.append([(f"group {name} does not exist and will be created", WARNING)])
             elif is_live(state):
-                members = f"{name} has {amount(len(state['members']), 'member')}"
+                members = f"group {name} has {amount(len(state['members']), 'member')}"
                 removed = (f"{members}, removed first", WARNING)
                 refused = (f"{members}: stop its consumers, or switch on 'Remove members'", ALERT)
                 lines.append([removed if unresolved.remove_members else refused])

@@ -88,11 +88,11 @@ class CreateTopicForm(HandMadeForm):
             FormField(
                 "topics", "Name", FieldKind.LIST, "Use letters, digits, '.', '_' and '-'.", "required", comma=ANY_COMMA
             ),
-            typed("partitions", "Partitions", "Number of partitions; limits the active consumers of a group."),
+            typed("partitions", "Partitions", "Number of partitions; also the maximum of active consumers per group."),
             typed("replication_factor", "Replicas", "Copies of each partition, at most one per broker."),
             typed("retention", "Retention", f"How long records are kept: 12h, 7d or {_FOREVER}."),
             FormField("policy", "Cleanup", FieldKind.CHOICE, cleanup, options=_POLICIES),
-            FormField("config", "Settings", FieldKind.PAIRS, "Further settings.", "name=value", names="topic setting"),
+            FormField("config", "Settings", FieldKind.PAIRS, "Topic settings.", "name=value", names="topic setting"),
         ]
 
     def request(self, values: FieldValues) -> FormRequest:
@@ -149,10 +149,11 @@ class CompactForm(HandMadeForm):
         return values | {"wait": given.get("wait") is not False}
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
+        partitions = "Compact only these partitions, such as 0,1."
         return [
-            FormField("topics", "Topics", FieldKind.LIST, "Compacted topics.", names="topic", comma=ANY_COMMA),
-            FormField("partition", "Partitions", FieldKind.LIST, "Only these partitions: 0,1.", "all", comma=ANY_COMMA),
-            FormField("wait", "Wait", FieldKind.SWITCH, "Follow the compaction to its end, and report the result."),
+            FormField("topics", "Topics", FieldKind.LIST, "The topics to compact.", names="topic", comma=ANY_COMMA),
+            FormField("partition", "Partitions", FieldKind.LIST, partitions, "all", comma=ANY_COMMA),
+            FormField("wait", "Wait", FieldKind.SWITCH, "Wait until the compaction ends, and report the result."),
         ]
 
     def request(self, values: FieldValues) -> FormRequest:
@@ -171,7 +172,7 @@ class CompactForm(HandMadeForm):
         size, dirty, held = (
             sum(row[name] or 0 for row in rows) for name in ("size_bytes", "dirty_bytes", "held_bytes")
         )
-        lines: list[Line] = [[(f"compacts {amount(len(rows), 'partition')} of {size_text(size)} in all", "")]]
+        lines: list[Line] = [[(f"compacts {amount(len(rows), 'partition')}, {size_text(size)} in total", "")]]
         if all(row["dirty_bytes"] is None for row in rows):
             return [*lines, [("the cluster does not report how much data is uncompacted", MUTED)], *warnings]
         share = min(1.0, (dirty + held) / size) if size else 0.0
@@ -179,5 +180,5 @@ class CompactForm(HandMadeForm):
             [*bar(share, _BAR_CELLS, WARNING), (f" {share:.0%} not compacted yet ({size_text(dirty + held)})", "")]
         )
         if reasons := sorted({row["held_by"] for row in rows if row["held_by"] not in (None, "", "active segment")}):
-            lines.append([(f"compaction of some records is held back by {' and '.join(reasons)}", WARNING)])
+            lines.append([(f"some records cannot be compacted yet because of {' and '.join(reasons)}", WARNING)])
         return [*lines, *warnings]

@@ -86,7 +86,7 @@ class ClusterObserver:
         if reading.error is not None:
             return f"no answer: {neutral(reading.error.message)}"
         if reading.value is None:
-            return "no answer yet"
+            return "no answer from the cluster yet"
         serious = [item for item in reading.value.items if item["severity"] != "info"]
         said = f"{reading.value.facts['verdict']}, {counted(reading.value.facts['brokers'], 'broker')}"
         return f"{said}, {counted(len(serious), 'finding')}" if serious else said

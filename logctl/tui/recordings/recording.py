@@ -179,7 +179,7 @@ def load(path: Path) -> ClusterRecording:
             name, at_s = str(entry["source"]), max(last_s, float(entry["at_s"]))  # the clock may have been set back
             readings.setdefault(name, RecordedSource(name)).add(at_s, entry)
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
-            damage = "the file is damaged"
+            damage = "the recording file is damaged"
             break
         began_s, last_s = began_s or at_s, at_s
     readings = {name: source for name, source in readings.items() if len(source)}
@@ -199,7 +199,9 @@ def _checked_header(path: Path, line: bytes) -> str:
     except (ValueError, KeyError, TypeError, RecursionError):
         is_ours = False
     if not is_ours:
-        raise UsageError(f"{path} is not a recording", "create a recording with `logctl observe --record FILE`")
+        raise UsageError(
+            f"{path} is not a dashboard recording", "create a recording with `logctl observe --record FILE`"
+        )
     if version > VERSION:
         raise UsageError(
             f"{path} has recording format version {version}, but this logctl reads versions up to {VERSION}",
@@ -248,7 +250,7 @@ class _Lines:
             *lines, rest = (rest + piece).split(b"\n") if b"\n" in piece else (rest + piece,)
             yield from lines
             if len(rest) > _LINE_BYTES_MAX:
-                self.damage = "the file is damaged"
+                self.damage = "the recording file is damaged"
                 return
 
     def _pieces(self) -> Iterator[bytes]:
@@ -259,9 +261,9 @@ class _Lines:
                     yield decompressor.decompress(chunk, _CHUNK_BYTES)
             yield decompressor.flush()
         except zlib.error:
-            self.damage = "the file is damaged"
+            self.damage = "the recording file is damaged"
             return
         except OSError as error:
             raise UsageError(f"the recording {self._path} cannot be read: {error.strerror}") from None
         if not decompressor.eof:
-            self.damage = "the file was cut off, or is still being written"
+            self.damage = "the recording file was cut off, or is still being written"

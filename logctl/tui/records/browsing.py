@@ -70,7 +70,7 @@ class _Operation:
 
     def check(self) -> None:
         if self.is_stopped:
-            raise Cancelled("reading was stopped")
+            raise Cancelled("reading the records was stopped")
 
     def stop(self) -> None:
         self.is_stopped = True

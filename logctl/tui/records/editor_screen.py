@@ -107,7 +107,7 @@ class EditorScreen(Dialog[RecordDraft]):
             return "null: deletes the key in a compacted topic", WARNING
         size = size_text(len(value))
         if self._forms["value"] == SCHEMA:
-            return "JSON, encoded with a schema of the registry", MUTED
+            return "JSON, sent encoded with a registry schema", MUTED
         if self._source.has_schema:
             return f"{size}, encoded with a schema", WARNING
         if self._draft.value == self._source.draft.value and value:

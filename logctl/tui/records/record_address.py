@@ -22,7 +22,7 @@ def parse_address(text: str) -> RecordAddress:
     topic, colon, partition = rest.partition(":")
     check_name(topic)
     if at and not colon:
-        raise UsageError("an offset needs a partition", _FORMS)
+        raise UsageError("an offset can be given only together with a partition", _FORMS)
     return RecordAddress(
         topic,
         _number(partition, "a partition number", bits=31) if colon else None,

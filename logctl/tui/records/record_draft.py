@@ -98,7 +98,7 @@ class DraftSource(NamedTuple):
             except ValueError as error:
                 raise UsageError(encoder.misfit(part, error)) from None
             record = record._replace(key=data) if part == "key" else record._replace(value=data)
-            notes.append(f"the {part} is encoded with the schema id {encoder.schema.id}: {text.decode()[:200]}")
+            notes.append(f"the {part} is encoded with schema id {encoder.schema.id}: {text.decode()[:200]}")
         return record, notes
 
     def is_compacted(self, draft: RecordDraft) -> bool:

@@ -186,9 +186,9 @@ def progress_text(browsing: TopicBrowsing) -> str:
         found = f"{counted(done.records, 'record')}, {done.matched:,} match"
         parts.append(", ".join(filter(None, (covered, found, rate))))
     if browsing.is_following:
-        parts.append("following new records, f stops")
+        parts.append("following new records; press f to stop")
     elif browsing.is_running:
-        parts.append("reading, x stops")
+        parts.append("reading records; press x to stop")
     elif page.held and not (browsing.search_text and page.is_first and page.is_last):
         parts.append(_where(browsing))
     if browsing.masks:
@@ -201,7 +201,7 @@ def _where(browsing: TopicBrowsing) -> str:
     if not page.records and not browsing.search_text:
         return ""
     if page.is_first and page.is_last:
-        return "all other records" if page.offline else "all records"
+        return "all readable records" if page.offline else "all records"
     if page.is_last:
         return "the last records; press b for older ones"
     return "the first records; press N for newer ones" if page.is_first else "press b for older records, N for newer"

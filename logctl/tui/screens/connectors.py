@@ -95,7 +95,8 @@ class ConnectorsView(ReadView):
         return Detail(item["name"], instance_lines(item, width))
 
     def notice(self) -> str:
-        return self.store.fact(CONNECTORS.name, "lacking") or "there are no connectors; press n to apply a file"
+        empty = "there are no connectors; press n to apply a connector file"
+        return self.store.fact(CONNECTORS.name, "lacking") or empty
 
 
 VIEW = ConnectorsView

@@ -52,7 +52,7 @@ def lag_state(item: Item) -> str | None:
 
 def verdict_lines(item: Item, width: int) -> list[Line]:
     """The whole reason of the verdict on a group or a partition, and the rates."""
-    state = (lag_state(item) or "no verdict yet").capitalize()
+    state = (lag_state(item) or "lag not assessed yet").capitalize()
     lines = wrapped([(f"{state}: ", f"{verdict_style(item)} {STRONG}"), (item["reason"], "")], width)
     catch_up = catch_up_text(item)
     figures = {

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
 
 _POSITIONS = (
     "end           the last records",
-    "-1000         the last 1000",
+    "-1000         the last 1000 records",
     "beginning     the first records",
     "42            from this offset on, in every partition",
-    "10m ago       from this time on; also 30s, 2h",
+    "10m ago       from this time on; other units: 30s, 2h",
     "2026-01-31T12:00:00Z",
 )
 
@@ -77,7 +77,7 @@ def _search_help(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.admin.records import masks, search
 
     rules = [line[4:] for line in (masks.__doc__ or "").splitlines() if line.startswith("    ")]
-    lines = [*search.explained(), "", "Masking rules (--mask, or logctl.mask in the context):", *rules]
+    lines = [*search.explained(), "", "Rules that mask record data (--mask, or logctl.mask in the context):", *rules]
     dashboard.show("Search, after '/'", lines)
 
 
@@ -247,7 +247,7 @@ class Messages(ResourceView):
         Action("messages.export", "Export", _export, "E", SOME),
         Action("messages.copy", "Copy as JSON", _copy, "c", SOME),
         Action("messages.produce", "Copy to a topic", _produce, "P", ONE, _WRITES),
-        Action("messages.no-columns", "Remove the columns", lambda app, items: _show_fields(app, ()), "A", hint=False),
+        Action("messages.no-columns", "Reset the columns", lambda app, items: _show_fields(app, ()), "A", hint=False),
         Action("messages.configs", "Settings", _open_settings, "s", hint=False),
         Action("messages.stop", "Stop reading", _on_browsing(lambda browsing: browsing.stop()), "x", hint=False),
         Action("messages.again", "Reload records", _on_browsing(lambda browsing: browsing.again()), "r", hint=False),

@@ -23,7 +23,7 @@ class MirrorGroupsView(MirrorPage):
     title = "Groups of mirror"
     read = "mirror groups"
     interval_s = 10.0
-    actions = (opens("mirror-groups.lag", "Lag on the target", "lag", "enter", of="group"),)
+    actions = (opens("mirror-groups.lag", "Lag on target cluster", "lag", "enter", of="group"),)
 
     def arguments(self) -> Mapping[str, Any]:
         return {"mirror": self.argument}
@@ -47,7 +47,7 @@ class MirrorGroupsView(MirrorPage):
         return bool(item["verdict"] != "in_sync")
 
     def notice(self) -> str:
-        return f"no group has offsets in the topics of mirror {self.argument}"
+        return f"no group has committed offsets in the topics of mirror {self.argument}"
 
 
 VIEW = MirrorGroupsView

@@ -172,7 +172,7 @@ def _offsets_text(figures: Item) -> str:
     first, end = figures["first_offset"], figures["end_offset"]
     if first is None or end is None:
         return UNKNOWN
-    return f"{first:,} to {end - 1:,}" if end > first else f"none, next is {end:,}"
+    return f"{first:,} to {end - 1:,}" if end > first else f"none, next offset is {end:,}"
 
 
 def _replica_state(item: Item, broker: int) -> Span:
@@ -202,8 +202,8 @@ def _meaning(item: Item, fault: str) -> str:
     in_sync = len(item["isr"])
     return {
         "offline": "no leader, so records can be neither read nor written",
-        "under-min-isr": f"{in_sync} of {item['min_isr']} required replicas in sync: acks=all is refused",
-        "at-min-isr": "acks=all is refused if one more replica falls behind",
+        "under-min-isr": f"{in_sync} of {item['min_isr']} required replicas in sync: acks=all writes fail",
+        "at-min-isr": "acks=all writes fail if one more replica falls behind",
         "under-replicated": f"{in_sync} of {len(item['replicas'])} replicas are in sync",
         "no-preferred-leader": f"the preferred leader is broker {item['replicas'][0]}",
     }.get(fault, "")

@@ -60,7 +60,7 @@ def _about(playbook: Playbook) -> Iterator[Line]:
     from logctl.admin.playbooks.model import only_reads
 
     reads = only_reads(playbook.steps)
-    risk = ("Changes nothing.", GOOD) if reads else ("Makes changes, after a preview.", WARNING)
+    risk = ("Changes nothing.", GOOD) if reads else ("Makes changes, after showing a preview.", WARNING)
     yield [(playbook.summary.removesuffix(" Changes nothing.") + " ", ""), risk]
     if playbook.contexts:
         yield [(f"Runs only in the contexts {', '.join(playbook.contexts)}.", WARNING)]

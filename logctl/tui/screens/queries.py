@@ -57,7 +57,7 @@ class QueriesView(ReadView):
             "runs on": item["instance"],
             "records read": count_text(item["read"]),
             "records written": count_text(item["written"]),
-            "rows in the state": count_text(item["state_rows"]),
+            "query state rows": count_text(item["state_rows"]),
             "watermark": time_text(item["watermark_ms"]),
         }
         figures = field_lines([(label, text) for label, text in fields.items() if text], width)

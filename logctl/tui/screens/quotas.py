@@ -52,7 +52,7 @@ def limits_of(quota: Item) -> list[tuple[str, Line]]:
 def _scope(quota: Item) -> str:
     kinds = " and ".join(part["type"] for part in quota["entity"])
     if any(part["name"] is None for part in quota["entity"]):
-        return f"Applies separately to each {kinds} that has no quota of its own."
+        return f"This default quota applies separately to each {kinds} that has no quota of its own."
     return f"All connections of this {kinds} share the limits; a broker slows down a client that exceeds them."
 
 

@@ -155,7 +155,7 @@ class SqlView(ResourceView):
         texts = [line[:_DETAIL_CHARACTERS_MAX] for text in _messages(run) for line in text.split("\n") if line.strip()]
         messages = [line for text in texts[: _MESSAGE_LINES_MAX + 1] for line in wrapped([(text, role)], width)]
         if len(messages) > _MESSAGE_LINES_MAX:
-            messages[_MESSAGE_LINES_MAX - 1 :] = [[("M shows all messages", MUTED)]]
+            messages[_MESSAGE_LINES_MAX - 1 :] = [[("press M to show all messages of the query", MUTED)]]
         return [[(" ".join(run.text[:_DETAIL_CHARACTERS_MAX].split()), ACCENT)], _state(run), *messages]
 
     def notice(self) -> str:
@@ -188,14 +188,14 @@ def _state(run: QuestionRun) -> Line:
     rows = counted(len(run.items), "row")
     records_read, records_total = run.progress
     if run.is_running and records_total and not run.is_endless:
-        text = f" {records_read:,} of {records_total:,} records; x stops"
+        text = f" {records_read:,} of {records_total:,} records read; press x to stop"
         return [*bar(records_read / records_total, _BAR_CELLS), (text, MUTED)]
     if run.is_running:
-        return [(f"{'following new records' if run.is_endless else 'running'}; x stops", MUTED)]
+        return [(f"{'following new records' if run.is_endless else 'running'}; press x to stop", MUTED)]
     if run.is_cut:
         return [(f"only the first {rows} are shown; C copies the shell command for the whole result", WARNING)]
     if run.is_stopped:
-        return [(f"stopped after {rows}; r asks again", WARNING)]
+        return [(f"stopped after {rows}; press r to run the query again", WARNING)]
     if run.error is not None:
         return [(f"failed after {rows}" if run.items else "failed", ALERT)]
     return [(f"{rows} in {run.took_s:.1f} s, as of {(time_text(run.started_ms) or '')[11:19]} UTC", MUTED)]

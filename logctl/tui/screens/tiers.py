@@ -67,7 +67,7 @@ class TiersView(ReadView):
         return Detail(item["name"], [*lines, *(figures.lines if figures else ())])
 
     def notice(self) -> str:
-        return "no topic uses tiered storage; press n to tier a topic"
+        return "no topic uses tiered storage; press n to enable it for a topic"
 
 
 VIEW = TiersView

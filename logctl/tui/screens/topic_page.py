@@ -98,7 +98,7 @@ def _tier_line(tier: Item, role: str) -> Line:
     has_bytes, records = tier["remote_bytes"] is not None, tier["remote_only_records"]
     figures: list[tuple[Any, Sequence[Span]]] = [
         (has_bytes, [(size_text(tier["remote_bytes"]), role), (" remote", MUTED)]),
-        (not has_bytes and records is not None, [(count_text(records), role), (" records only remote", MUTED)]),
+        (not has_bytes and records is not None, [(count_text(records), role), (" remote-only records", MUTED)]),
         (tier["backlog_bytes"], [(size_text(tier["backlog_bytes"]), role), (" backlog", MUTED)]),
         (local, [("local retention ", MUTED), (local or "", role)]),
     ]

@@ -80,7 +80,7 @@ def _read_frame(value: Buffer) -> tuple[int, int, int]:
     """Type, version, and where the body begins."""
     frame_version, position = uvarint(value, 0)
     if frame_version != FRAME_VERSION:
-        raise MalformedMessage(f"metadata record in a frame of version {frame_version}, not {FRAME_VERSION}")
+        raise MalformedMessage(f"a metadata record has frame version {frame_version}; expected {FRAME_VERSION}")
     api_key, position = uvarint(value, position)
     version, position = uvarint(value, position)
     return api_key, version, position
@@ -165,7 +165,7 @@ def coordinator_record_bytes(
 
 def _prefix(buffer: Buffer) -> int:
     if len(buffer) < _INT16.size:
-        raise MalformedMessage("coordinator record is shorter than its prefix of two bytes")
+        raise MalformedMessage("a coordinator record is too short to hold its two-byte type or version")
     prefix: int = _INT16.unpack_from(buffer)[0]
     return prefix
 
@@ -196,7 +196,7 @@ class ControlKind(IntEnum):
 def read_control_record(key: Buffer, value: Buffer) -> tuple[int, Message | UnknownRecord]:
     """The kind of a control record (a `ControlKind` where it is known) and its message. Raises MalformedMessage."""
     if len(key) < _CONTROL_KEY.size:
-        raise MalformedMessage("key of a control record is shorter than four bytes")
+        raise MalformedMessage("the key of a control record is shorter than four bytes")
     _, kind = _CONTROL_KEY.unpack_from(key)
     record = CONTROL_RECORDS.get(kind)
     if record is None:

@@ -232,4 +232,4 @@ def test_a_node_without_an_authorizer_is_reported(logctl: Logctl, tmp_path: Path
             ("state", "export", "--kind", "acls"),
         ):
             told = logctl(*arguments, env={"LOGCTL_BOOTSTRAP_SERVER": node.address}, code=1).err
-            assert "the brokers run without authorizer.class.name, so everyone may do everything" in told
+            assert "the brokers run without authorizer.class.name, so all access is allowed" in told

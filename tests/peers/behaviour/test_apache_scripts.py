@@ -74,7 +74,7 @@ def test_files_are_dumped_as_apaches_class_does(line: str) -> None:
 def test_what_cannot_be_dumped_is_named(folder: Path) -> None:
     (folder / "00000000000000000000.log").write_bytes(bytes(16) + b"\x01" + bytes(60))
     for name, sentence in {
-        "00000000000000000000.log": "record format 1 at position 0; only format 2 can be read",
+        "00000000000000000000.log": "the batch at position 0 has record format 1; only format 2 can be read",
         "00000000000000000007.log": "No such file or directory",
         "orders.index": "must begin with its base offset",
         "newest.checkpoint": "named OFFSET-EPOCH.checkpoint",

@@ -133,7 +133,7 @@ def test_a_log_in_the_active_segment_is_held_and_a_trigger_gives_its_sizes(logct
     updates(logctl, name, 20_000)
     assert logctl("compact", "status", name, "--columns", "STATE,DIRTY", "--no-headers").out.split() == ["held", "-"]
     assert re.search(r"; \d{3}\.\d KiB before, \d\.\d KiB now", logctl("compact", "trigger", name, "--wait", "-y").err)
-    assert "each record is the newest of its key" in logctl("compact", "trigger", name, "--wait", "-y").err
+    assert "each record is already the newest of its key" in logctl("compact", "trigger", name, "--wait", "-y").err
     assert "KiB before; compaction is not done yet" in logctl("compact", "trigger", name, "-y").err
 
 
@@ -141,4 +141,4 @@ def test_a_log_in_the_active_segment_is_held_and_a_trigger_gives_its_sizes(logct
 def test_a_trigger_fails_when_all_records_are_too_young(logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("table")
     updates(logctl, name, 200, "min.compaction.lag.ms=3600000")
-    assert "held back by min.compaction.lag.ms" in logctl("compact", "trigger", name, "--wait", "-y", code=1).err
+    assert "yet because of min.compaction.lag.ms" in logctl("compact", "trigger", name, "--wait", "-y", code=1).err

@@ -123,7 +123,7 @@ def test_share_groups_begin_somewhere_and_can_be_moved(
         [described] = logctl("group", "describe", name, "-o", "json").json["groups"]
         assert (described["type"], described["members"][0]["subscribed"]) == ("share", [group.topic])
         refused = logctl("group", "reset", name, "--topic", group.topic, "--to-earliest", "-y", code=1)
-        assert f"group {name} is Stable, and must be empty: by-hand on 127.0.0.1" in refused.err
+        assert f"group {name} is Stable, and must be empty; its members: by-hand on 127.0.0.1" in refused.err
     logctl("group", "reset", name, "--topic", group.topic, "--to-offset", "4", "-y")
     again = logctl("group", "reset", name, "--topic", group.topic, "--to-offset", "4", "-y")
     assert "nothing to do" not in again.err, "records behind the start offset may have been read"
@@ -171,7 +171,7 @@ def test_a_type_that_a_cluster_does_not_have_is_simply_not_there(logctl: Logctl,
 def test_lag_is_told_with_its_age_and_a_verdict(logctl: Logctl, group: Group, reference: ReferenceClients) -> None:
     found = lag(logctl, group.name)
     assert (found["total_lag"], found["state"], found["verdict"]) == (10, "Empty", "stopped")
-    assert found["reason"] == f"{group.topic}-0: no member is assigned, and 5 records are unread (and 1 more)"
+    assert found["reason"] == f"{group.topic}-0: no member is assigned, and 5 records are unread (and 1 more partition)"
     assert column(found, "start") == [0, 0]
     assert column(found, "end") == column(found, "log_end") == [COUNT, COUNT]
     age_ms = found["partitions"][0]["time_lag_ms"]
@@ -247,7 +247,7 @@ def test_what_was_deleted_unread_is_a_warning(logctl: Logctl, group: Group, refe
     reference.admin.delete_records({kafka.TopicPartition(group.topic, 0): 8})
     found = lag(logctl, group.name)
     assert column(found, "verdict") == ["warning", "stopped"]
-    assert found["partitions"][0]["reason"] == "3 records from offset 5 on were deleted before they were read"
+    assert found["partitions"][0]["reason"] == "the group missed 3 deleted records from offset 5 on"
 
 
 def test_the_marks_of_transactions_are_no_lag(
@@ -273,7 +273,7 @@ def test_the_marks_of_transactions_are_no_lag(
     assert (column(found, "uncommitted_lag"), found["total_uncommitted_lag"]) == ([1, 0], 1)
     assert column(found, "waits_for") == [f"transaction {transaction}", None]
     assert found["reason"] == f"all records are read; 1 record waits for transaction {transaction} to end"
-    assert "total lag 0, 1 with open transactions" in logctl("group", "lag", group.name).out
+    assert "total lag 0, lag 1 including open transactions" in logctl("group", "lag", group.name).out
     producer.abort_transaction(20)
     group.committed.put(group.topic, {0: COUNT + 1})
     wait_until(lambda: column(lag(logctl, group.name), "end")[0] == COUNT + 4, "the mark of the abort")
@@ -398,11 +398,11 @@ def test_a_group_with_members_is_left_alone_and_they_are_named(logctl: Logctl, g
             if change[0] == "clone-offsets":
                 Committed(group.cluster.bootstrap, "somebody").put(group.topic, {0: 1})
             refused = logctl("group", *change, "-y", code=1)
-            assert f"group {group.name} is Stable, and must be empty: desk on " in refused.err
+            assert f"group {group.name} is Stable, and must be empty; its members: desk on " in refused.err
         refused = logctl("group", "delete-offsets", group.name, "--topic", group.topic, "-y", code=1)
         assert f"group {group.name} reads {group.topic}-0 (desk on " in refused.err
         every = logctl("group", "reset", "--all-groups", "--topic", group.topic, "--to-current", "--dry-run")
-        assert f"group {group.name} is Stable, and must be empty: desk on " in every.err
+        assert f"group {group.name} is Stable, and must be empty; its members: desk on " in every.err
     assert group.committed.look() == {0: 5, 1: 5}
 
 

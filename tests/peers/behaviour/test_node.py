@@ -79,7 +79,7 @@ def test_a_broker_that_has_its_share_gets_no_more_replicas(logctl: Logctl) -> No
 def test_the_only_broker_has_nowhere_to_move_its_replicas_to(logctl: Logctl, fresh: Callable[[str], str]) -> None:
     logctl("topic", "create", fresh("alone"))
     refused = logctl("node", "drain", "1", "-y", code=5)
-    assert "replicas): only 0 other brokers available" in refused.err
+    assert "replicas): only 0 brokers can receive replicas" in refused.err
 
 
 @only(OURS3, APACHE3)
@@ -89,5 +89,5 @@ def test_replicas_stay_where_too_few_brokers_would_be_left(
     name = fresh("everywhere")
     logctl("topic", "create", name, "--replica-assignment", "1:2:3")
     refused = logctl("node", "decommission", "3", "--drain", "--dry-run", code=5)
-    assert "replicas): only 2 other brokers available" in refused.err
+    assert "replicas): only 2 brokers can receive replicas" in refused.err
     assert [one["replica_nodes"] for one in reference.admin.describe_topics([name])[0]["partitions"]] == [[1, 2, 3]]

@@ -56,7 +56,7 @@ def test_a_vote_is_given_taken_away_and_given_back(
     assert "add node 2 to the quorum's voters, at CONTROLLER://127.0.0.1:" in preview.out
     assert roles(logctl)[2] == "observer"
     added = logctl("cluster", "quorum-add", "--config", config)
-    assert "the quorum needs 2 of 2 voters" in added.err
+    assert "the metadata quorum needs 2 of 2 voters" in added.err
     assert roles(logctl) == {1: "leader", 2: "voter"}
     assert '"id": 2' in reference.script("kafka-metadata-quorum", "describe", "--status")
     assert "is already a voter" in logctl("cluster", "quorum-add", "--config", config).err

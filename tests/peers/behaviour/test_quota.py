@@ -144,7 +144,7 @@ def test_the_quota_that_applies_is_explained(
         (("set", "--user", "a", "producer_byte_rate=fast"), "'fast' is not a rate in bytes"),
         (("set", "--user", "a", "producer_byte_rat=5"), "unknown quota limit 'producer_byte_rat'"),
         (("set", "--user", "a", "--ip", "10.0.0.1", "request_percentage=5"), "Kafka has no quotas for user with ip"),
-        (("set", "--ip", "10.0.0.1", "producer_byte_rate=1MiB"), "cannot be limited for ip 10.0.0.1"),
+        (("set", "--ip", "10.0.0.1", "producer_byte_rate=1MiB"), "quota cannot be set for ip 10.0.0.1"),
         (("set", "--user", "a", "--user-defaults", "request_percentage=5"), "exclude each other"),
         (("unset", "--user", "a", "nonsense"), "unknown quota limit 'nonsense'"),
         (("import", "/nowhere.yaml"), "/nowhere.yaml cannot be read"),

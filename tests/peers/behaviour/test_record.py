@@ -172,7 +172,10 @@ def test_what_is_written_is_read_by_others(cluster: MatrixCluster, logctl: Logct
 @ONE_NODE
 def test_ways_of_reading_the_input_that_exclude_each_other(logctl: Logctl) -> None:
     for flags, sentence in (
-        (["--json", "--tombstones"], "--json describes whole records and cannot be combined with --tombstones"),
+        (
+            ["--json", "--tombstones"],
+            "--json reads whole records from the input and cannot be combined with --tombstones",
+        ),
         (["--raw", "--tombstones"], "--raw selects the format of the input and cannot be combined with --tombstones"),
         (["--tombstones", "-k", "x"], "--tombstones takes each line as a key and cannot be combined with --key"),
         (
@@ -251,7 +254,8 @@ def test_what_is_lost_or_doubled_is_counted_and_is_a_failure(logctl: Logctl, fre
     (tmp_path / "sent").write_text("a\nb\nc\nd\n")
     logctl("record", "produce", name, stdin="c\na\nd\nd\n")
     done = logctl("record", "verify", name, "--sent", str(tmp_path / "sent"), code=1)
-    assert "2 of 4 values stored as sent; 1 lost (lines 2); 1 duplicated (lines 4); 1 out of order\n" in done.err
+    stored = "2 of 4 values in the --sent file stored as sent"
+    assert f"{stored}; 1 lost (lines 2); 1 duplicated (lines 4); 1 out of order\n" in done.err
     assert done.out.splitlines()[0].split()[:2] == ["TOPIC", "PARTITION"]
 
 

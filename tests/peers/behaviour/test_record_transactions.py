@@ -65,7 +65,7 @@ LINES = [f"{number}:{number:0100}" for number in range(20_000)]
 
 def test_the_input_is_committed_in_all_partitions(target: Target) -> None:
     summary = target.produce("\n".join(LINES), "-K", ":")
-    assert f"20,000 records committed in {target.name} (partition 0: 0 to " in summary
+    assert f"20,000 records committed in {target.name} (partition 0: offsets 0 to " in summary
     target.await_state("CompleteCommit")
     assert target.values() == [line.partition(":")[2] for line in LINES]
 

@@ -43,7 +43,7 @@ def test_topics_become_what_is_declared_and_nothing_else_is_touched(
     path = file_of(team, tmp_path, declared)
     planned = logctl("state", "plan", path, "--exit-code", code=3)
     assert f"create topic {team}.in with 2 partitions" in planned.out
-    assert f"topic {undeclared}, which is in the scope of {team}, is not declared" in planned.err
+    assert f"topic {undeclared}, which is in the scope of owner {team}, is not declared" in planned.err
     assert stranger not in planned.out + planned.err
     assert f"{team}.in" not in reference.admin.list_topics()
     logctl("state", "apply", path)
@@ -170,7 +170,7 @@ def test_what_is_wrong_is_found_before_connecting(logctl: Logctl, tmp_path: Path
     assert f"{path}:4: topics[0].partitions: 'six' must be a whole number" in refused.err
     path.write_text("owner: a\ntopics: [{name: x}]\n---\nowner: b\nscope: {topics: ['*']}\n")
     assert "claimed by two owners" in logctl("state", "apply", str(path), env=NOWHERE, code=2).err
-    assert "no file was named" in logctl("state", "apply", env=NOWHERE, code=2).err
+    assert "no state file was named" in logctl("state", "apply", env=NOWHERE, code=2).err
     assert "expected one of topics" in logctl("state", "export", "--kind", "groups", env=NOWHERE, code=2).err
     without = "state", "export", "--kind", "acls", "--topic", "x"
     assert "--kind does not include" in logctl(*without, env=NOWHERE, code=2).err

@@ -107,4 +107,4 @@ def test_a_plan_deletes_nothing_once_the_group_has_members(logctl, cluster, app,
 
 
 def test_two_targets_are_refused(logctl):
-    assert "at most one" in logctl("stream", "reset", "a", "--to-latest", "--shift-by", "1", code=2).err
+    assert "only one position" in logctl("stream", "reset", "a", "--to-latest", "--shift-by", "1", code=2).err

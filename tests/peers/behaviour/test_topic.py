@@ -374,7 +374,8 @@ def test_the_preview_of_a_deletion_names_size_and_readers_but_the_plan_does_not(
     name, group = fresh("orders"), fresh("billing")
     logctl("topic", "create", name, "--partitions", "1")
     plan = logctl("topic", "delete", name, "--dry-run", "-o", "json").json
-    assert f"topic {name} holds 0 B; no visible group reads it" in logctl("topic", "delete", name, "--dry-run").out
+    impact = f"topic {name} holds 0 B; no consumer group visible to you reads it"
+    assert impact in logctl("topic", "delete", name, "--dry-run").out
     logctl("record", "produce", name, stdin="x" * 2000)
     logctl("group", "reset", group, "--topic", name, "--to-earliest", "-y")
     assert f"topic {name} holds 2.0 KiB; read by {group} (idle)" in logctl("topic", "delete", name, "--dry-run").out

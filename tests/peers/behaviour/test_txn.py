@@ -104,7 +104,7 @@ def test_an_open_transaction_is_listed_described_and_terminated(
         assert (open_one["producer_id"], open_one["start_offset"]) == (held["producer_id"], 0)
         _filters(logctl, name, held["producer_id"])
         kept = logctl("txn", "abort", topic, "-p", "1", "--start-offset", "0", "-y", code=1)
-        assert f"is not hanging: the coordinator reports that transactional id {name} is Ongoing" in kept.err
+        assert f"is not hanging: the coordinator reports that transactional id {name} is in state Ongoing" in kept.err
         assert logctl("txn", "find-hanging", topic, "--older-than", "1ms", "-o", "name").out == ""
         assert "no terminal for the prompt" in logctl("txn", "terminate", name, code=5).err
         logctl("txn", "terminate", name, "-y")
@@ -124,7 +124,7 @@ def test_health_names_an_open_transaction_and_its_remedy_frees_the_readers(
         logctl("record", "produce", topic, "-p", "1", stdin="a\nb\n")
         cause = cause_about(cluster, f"transaction {name}")
         assert (cause["kind"], cause["severity"]) == ("transaction-open", "warning")
-        assert cause["detail"].endswith(f"(timeout 50 s), 3 records held back in {topic}-1")
+        assert cause["detail"].endswith(f"(timeout 50 s); read_committed consumers cannot read 3 records in {topic}-1")
         noun, verb, *arguments = shlex.split(cause["remedies"][0]["command"])[1:]
         logctl(noun, verb, "-y", *arguments)
         assert cause_about(cluster, f"transaction {name}") is None
@@ -173,7 +173,7 @@ def test_an_offset_behind_an_open_transaction_is_held_back_and_not_beyond_the_en
     read = "record", "consume", topic, "-p", "1", "--from", "2", "--isolation", "read_committed"
     with open_transaction(cluster, fresh("pay"), topic):
         logctl("record", "produce", topic, "-p", "1", stdin=b"one\ntwo\n")
-        assert f"an open transaction holds back partition 1 of {topic} at 0" in logctl(*read, code=1).err
+        assert f"an open transaction blocks reading partition 1 of {topic} at offset 0" in logctl(*read, code=1).err
     assert logctl(*read, "--follow", "-n", "1").out == "two\n"
 
 
@@ -263,7 +263,7 @@ def test_the_console_producer_refuses_a_transactional_id(
     (tmp_path / "producer.properties").write_text("transactional.id=pay\n")
     flags = ["--bootstrap-server", cluster.bootstrap, "--command-config", str(tmp_path / "producer.properties")]
     refused = logctl("apache", "kafka-console-producer", "--topic", topic, *flags, stdin="a", code=1)
-    assert "begins no transaction" in refused.err
+    assert "does not support transactions" in refused.err
 
 
 @ONE_NODE
@@ -278,7 +278,7 @@ def test_a_reset_warns_of_offsets_in_an_open_transaction(
         producer.send_offsets_to_transaction([TopicPartition(topic, 1, 1)], consumer.consumer_group_metadata(), 30)
         after = logctl(*reset)
     assert "open transaction" not in before.out + before.err
-    assert f"an open transaction has offsets of group {group} in {topic}-1," in after.out + after.err
+    assert f"an open transaction has pending offsets of group {group} in {topic}-1," in after.out + after.err
 
 
 @ONE_NODE
@@ -289,7 +289,8 @@ def test_a_malformed_pattern_is_a_usage_error(logctl: Logctl) -> None:
 def test_nobody_knows_the_transactional_id(logctl: Logctl, fresh: Fresh) -> None:
     name = fresh("nobody")
     assert "TRANSACTIONAL_ID_NOT_FOUND" in logctl("txn", "describe", name, code=1).err
-    assert f"no coordinator knows the transactional id {name}" in logctl("txn", "terminate", name, "-y", code=1).err
+    refused = logctl("txn", "terminate", name, "-y", code=1)
+    assert f"the transactional id {name} was not found on any coordinator" in refused.err
 
 
 def test_a_transaction_that_hangs_is_found_and_aborted(
@@ -306,7 +307,7 @@ def test_a_transaction_that_hangs_is_found_and_aborted(
     assert "424242" in theirs
     cause = cause_about(cluster, f"partition {topic}-0")
     assert (cause["kind"], cause["severity"]) == ("transaction-hanging", "critical")
-    assert f"producer 424242 at offset {began} hangs" in cause["detail"]
+    assert f"producer 424242 began at offset {began} hangs" in cause["detail"]
     assert cause["remedies"][0]["arguments"] == {"topic": topic, "partition": 0, "start_offset": began}
     dry = logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), "--dry-run")
     assert "424242, epoch 0" in dry.out

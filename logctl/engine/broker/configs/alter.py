@@ -67,7 +67,8 @@ def _check_listeners(broker: Broker, body: AlterRequest, part: Any) -> None:
 
 
 def _of_another_broker(broker: Broker, name: str) -> WireError:
-    return WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; send the change to broker {name}")
+    message = f"The config change for broker {name} was sent to broker {broker.node_id}; send it to broker {name}"
+    return WireError(errors.INVALID_REQUEST, message)
 
 
 def refused(request: Request[AlterRequest], error: WireError) -> AlterResponse:

@@ -77,7 +77,7 @@ def _line(config: ConfigDefinition, layers: list[Layer]) -> Shown:
 def of_group(broker: Broker, name: str) -> Iterator[Shown]:
     """A group need not exist to have settings. Raises WireError INVALID_REQUEST without a name."""
     if not name:
-        raise WireError(errors.INVALID_REQUEST, "A group needs a name")
+        raise WireError(errors.INVALID_REQUEST, "The request for a group's configs has an empty group name")
     own = broker.metadata.image.configs.get((ResourceType.GROUP, name), {})
     layers = _topic_configs(broker).layers
     shown = (config for config in group_configs.CATALOGUE.values() if not config.internal or config.name in own)
@@ -110,10 +110,15 @@ def of_metrics(broker: Broker, name: str) -> Iterator[Shown]:
         yield _line(config, [_own(config, own, ConfigSource.CLIENT_METRICS) if given else default])
 
 
+def _of_another_broker(broker: Broker, name: str) -> WireError:
+    message = f"Broker {broker.node_id} cannot describe the configs of broker {name}; send the request to broker {name}"
+    return WireError(errors.INVALID_REQUEST, message)
+
+
 def of_logger(broker: Broker, name: str) -> Iterator[Shown]:
     """The one logger of this node. Raises WireError INVALID_REQUEST for another node's."""
     if name != str(broker.node_id):
-        raise WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; send the request to broker {name}")
+        raise _of_another_broker(broker, name)
     meaning = "The only logger of this node; its level is fixed."
     return iter([Shown("root", [Layer("root", "INFO", ConfigSource.LOGGER)], True, False, _STRING, meaning)])
 
@@ -129,7 +134,7 @@ def of_all_brokers(broker: Broker) -> Iterator[Shown]:
 def of_broker(broker: Broker, name: str) -> Iterator[Shown]:
     """Raises WireError INVALID_REQUEST for another broker."""
     if name != str(broker.node_id):
-        raise WireError(errors.INVALID_REQUEST, f"This is broker {broker.node_id}; send the request to broker {name}")
+        raise _of_another_broker(broker, name)
     return _of_this_broker(_described(broker), _dynamic(broker.metadata.image, broker.node_id))
 
 

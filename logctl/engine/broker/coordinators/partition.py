@@ -134,7 +134,7 @@ class CoordinatorPartition(Generic[ShardType]):
         self.loading = False
         if self._loaded_records:
             content = f"{self.shard.count()} {self._topic.content}"
-            self._log_event(f"{self.name} is loaded: {self._loaded_records} records, {content}")
+            self._log_event(f"The coordinator has loaded {self.name}: {self._loaded_records} records, {content}")
         result = CoordinatorResult(now_ms)
         self.shard.loaded(result)
         self.finish(result)
@@ -172,7 +172,8 @@ class CoordinatorPartition(Generic[ShardType]):
                 self._append(encoded, result)
             except WireError as error:
                 code = _FROM_LOG.get(error.code, error.code)
-                self._log_event(f"A write to {self.name} failed ({error}); reloading its {self._topic.content}")
+                content = self._topic.content
+                self._log_event(f"A write to {self.name} failed ({error}); reloading the {content} from that partition")
                 self.start_over(result.now_ms, code)
                 for reply, _ in result.answers:
                     reply.fail(code)

@@ -137,7 +137,8 @@ class CoordinatorRuntime(Generic[ShardType]):
     def _check_writes(self, coordinator: CoordinatorPartition[ShardType]) -> None:
         """Load the partition again if its log has lost a write. Call this before every use of the shard."""
         if coordinator.has_lost_writes and not coordinator.replica.refusal and not coordinator.loading:
-            self._log_event(f"A write to {coordinator.name} was lost; reloading its {self._topic.content}")
+            content = self._topic.content
+            self._log_event(f"A write to {coordinator.name} was lost; reloading the {content} from that partition")
             coordinator.start_over(self._now_ms, errors.COORDINATOR_NOT_AVAILABLE)
             self._loading[coordinator.partition] = None
 

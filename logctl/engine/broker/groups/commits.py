@@ -240,7 +240,9 @@ def _consumer_may_commit(group: ConsumerGroup, request: OffsetCommitRequest, has
         return _anything
     code = errors.STALE_MEMBER_EPOCH if member.classic is None else errors.ILLEGAL_GENERATION
     if epoch > member.epoch:
-        raise WireError(code, f"Received epoch {epoch} is newer than the member's {member.epoch}.")
+        raise WireError(
+            code, f"The offset commit has member epoch {epoch}, newer than the current epoch {member.epoch}."
+        )
     return _since(member, epoch, code)
 
 
@@ -264,7 +266,9 @@ def _check_reader(group: ConsumerGroup, asked: OffsetFetchRequestGroup) -> None:
     member = group.member(asked.member_id or "")
     if member.epoch != asked.member_epoch:
         code = errors.STALE_MEMBER_EPOCH if member.classic is None else errors.ILLEGAL_GENERATION
-        raise WireError(code, f"Received epoch {asked.member_epoch}, but the member's epoch is {member.epoch}.")
+        raise WireError(
+            code, f"The request has member epoch {asked.member_epoch}, but the current epoch is {member.epoch}."
+        )
 
 
 def expiry_of(group: Group) -> Expiry | None:

@@ -232,10 +232,11 @@ def _subscription(request: JoinGroupRequest) -> ConsumerProtocolSubscription:
     try:
         return subscription.read_subscription(bytes(request.protocols[0].metadata))
     except MalformedMessage:
-        raise WireError(errors.INCONSISTENT_GROUP_PROTOCOL, "Malformed embedded consumer protocol.") from None
+        message = "Malformed embedded consumer protocol. The subscription in the JoinGroup request cannot be read."
+        raise WireError(errors.INCONSISTENT_GROUP_PROTOCOL, message) from None
 
 
 def _check_generation(member: ConsumerGroupMember, generation: int) -> None:
     if member.epoch != generation:
-        message = f"Received generation {generation}, but the member's epoch is {member.epoch}."
+        message = f"The request has generation {generation}, but the group member's epoch is {member.epoch}."
         raise WireError(errors.ILLEGAL_GENERATION, message)

@@ -367,8 +367,8 @@ def _check_epoch(member: ConsumerGroupMember, request: ConsumerGroupHeartbeatReq
     if said < known and said == member.previous_epoch and member.owns_only(_owned(request)):
         return
     message = (
-        f"The member sent epoch {said}, but the coordinator expects {known}. The member must give up all its "
-        "partitions and join again."
+        f"The group member sent epoch {said}, but the coordinator expects epoch {known}. The member must give up all "
+        "its partitions and join again."
     )
     raise WireError(errors.FENCED_MEMBER_EPOCH, message)
 

@@ -32,7 +32,8 @@ def described(group: Group | None, group_id: str) -> DescribedGroup:
     if group is None:
         raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
     if isinstance(group, ConsumerGroup):
-        raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} is not a classic group.")
+        message = f"Group {group_id} is not a classic group. It uses group.protocol=consumer."
+        raise WireError(errors.GROUP_ID_NOT_FOUND, message)
     is_stable = group.state is ClassicGroupState.STABLE
     return DescribedGroup(
         group_id=group_id,
@@ -62,7 +63,8 @@ def described_consumer_group(
     if group is None:
         raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
     if isinstance(group, ClassicGroup):
-        raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} is not a consumer group.")
+        message = f"Group {group_id} is not a consumer group. It uses the classic group protocol."
+        raise WireError(errors.GROUP_ID_NOT_FOUND, message)
     return DescribedConsumerGroup(
         group_id=group_id,
         group_state=group.state,

@@ -43,7 +43,7 @@ def next_step(
     if member.state not in (STABLE, UNREVOKED, UNRELEASED) and owned != []:
         raise WireError(
             errors.FENCED_MEMBER_EPOCH,
-            "The member is in a state this coordinator does not know; it must give up its partitions and join again.",
+            "The group member is in an unknown state and must give up its partitions and join the group again.",
         )
     return _towards(member, epoch, target, reads, is_owned, owned)
 

@@ -73,7 +73,7 @@ def decode(key: Any, value: Any) -> RecordToAppend | None:
         return None
     read: Any = GROUPS.read(key, value)
     if isinstance(read.value, UnknownRecord):
-        raise ValueError(f"a record of type {kind} has a value of version {read.version}, which is too new")
+        raise ValueError(f"a record of type {kind} has a value of version {read.version}, too new for this node")
     return _as_current(read.key, read.value) if kind == LEGACY_OFFSET else RecordToAppend(read.key, read.value)
 
 

@@ -331,5 +331,5 @@ class _Reader:
 def _bounded(digits: str) -> int:
     number = int(digits) if len(digits) <= 6 else MOST_REPETITIONS + 1
     if number > MOST_REPETITIONS:
-        raise InvalidPattern(f"more than {MOST_REPETITIONS} repetitions")
+        raise InvalidPattern(f"a repetition count is above the limit of {MOST_REPETITIONS}")
     return number

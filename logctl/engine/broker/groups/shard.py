@@ -340,7 +340,7 @@ def difference(live: Shard, loaded: Shard) -> list[str]:
         for group_id in sorted(live.offsets.by_group.keys() | loaded.offsets.by_group.keys())
     )
     compared.append(("pending offsets", live.offsets.undecided(), loaded.offsets.undecided()))
-    return [f"{what}: {ours}, and would be {theirs}" for what, ours, theirs in compared if ours != theirs]
+    return [f"{what}: {ours} in memory, {theirs} after replay" for what, ours, theirs in compared if ours != theirs]
 
 
 def _durable(group: Group | None) -> object:
@@ -365,5 +365,6 @@ def _consumer(group: Group | None, group_id: str) -> ConsumerGroup:
     if group is None:
         raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
     if isinstance(group, ClassicGroup):
-        raise WireError(errors.GROUP_ID_NOT_FOUND, f"Group {group_id} is not a consumer group.")
+        message = f"Group {group_id} is not a consumer group. It uses the classic group protocol."
+        raise WireError(errors.GROUP_ID_NOT_FOUND, message)
     return group

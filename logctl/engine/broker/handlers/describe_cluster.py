@@ -50,7 +50,7 @@ def _wrong_endpoint(asked: int, served: int) -> DescribeClusterResponse:
     elif asked == BROKERS:
         code, message = errors.MISMATCHED_ENDPOINT_TYPE, "The request for brokers was sent to a controller endpoint"
     else:
-        code, message = errors.UNSUPPORTED_ENDPOINT_TYPE, f"There is no endpoint type {asked}"
+        code, message = errors.UNSUPPORTED_ENDPOINT_TYPE, f"DescribeCluster has no endpoint type {asked}"
     return DescribeClusterResponse(error_code=code, error_message=message, endpoint_type=served)
 
 

@@ -62,7 +62,7 @@ def _partition(
         return DescribeQuorumResponsePartitionData(
             partition_index=asked.partition_index,
             error_code=errors.UNKNOWN_TOPIC_OR_PARTITION,
-            error_message=f"{topic}-{asked.partition_index} is not the metadata partition",
+            error_message=f"{topic}-{asked.partition_index} is not the metadata partition, {TOPIC}-0",
         )
     status = broker.metadata.describe()
     return DescribeQuorumResponsePartitionData(

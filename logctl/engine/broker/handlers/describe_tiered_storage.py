@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 API_KEY = 20003
 VERSIONS = (0, 0)
 
-_HIDDEN: Final = "The text of this error needs the right DESCRIBE_CONFIGS on the cluster"
+_HIDDEN: Final = "This tiered storage error is shown only to principals with DESCRIBE_CONFIGS on the cluster"
 _NO_PROGRESS_MS: Final = 45_000
 _WITH_BACKOFF: Final = (TierTask.UPLOAD, TierTask.LOCAL_RETENTION, TierTask.FOLLOWER, TierTask.DELETION)
 
@@ -91,7 +91,7 @@ def _stalled_upload(partition: TieredPartition) -> list[TierFailure]:
     if not uploader.has_job or uploader.fault.message or tier.broker.clock() - since_ms < _NO_PROGRESS_MS:
         return []
     message = f"The upload to {tier.store.url} has made no progress for more than {_NO_PROGRESS_MS // 1000} s"
-    hint = "Check the storage service, the network and the broker's disk. The upload goes on when they respond"
+    hint = "Check the storage service, the network and the broker's disk. The upload resumes automatically"
     return [TierFailure(TierTask.UPLOAD, message, hint, since_ms)]
 
 

@@ -35,7 +35,8 @@ Asked = Request[DescribeTopicPartitionsRequest]
 def handle(broker: Broker, request: Asked, now_ms: int) -> DescribeTopicPartitionsResponse:
     cursor = request.body.cursor
     if cursor is not None and cursor.partition_index < 0:
-        raise WireError(errors.INVALID_REQUEST, f"Invalid cursor partition {cursor.partition_index}")
+        message = f"The DescribeTopicPartitions cursor has a negative partition number, {cursor.partition_index}"
+        raise WireError(errors.INVALID_REQUEST, message)
     start = (cursor.topic_name, cursor.partition_index) if cursor is not None else ("", 0)
     limit = broker.settings.integer("max.request.partition.size.limit")
     return _page(broker, request, start, max(1, min(limit, request.body.response_partition_limit)))

@@ -29,7 +29,7 @@ def handle(broker: Broker, request: Request[EnvelopeRequest], now_ms: int) -> An
         raise WireError(errors.NOT_CONTROLLER, "This node is not the active controller, or is not ready yet")
     inner = request_in(request)
     if inner.api_key not in FORWARDED:
-        raise WireError(errors.INVALID_REQUEST, f"API {inner.api_key} cannot be forwarded to the controller")
+        raise WireError(errors.INVALID_REQUEST, f"API key {inner.api_key} cannot be forwarded to the controller")
 
     def answered(response: Any) -> None:
         unread = EnvelopeResponse(error_code=errors.UNSUPPORTED_VERSION)

@@ -111,9 +111,9 @@ def describe_unknown(record: UnknownRecord) -> str:
     """What is not understood about it."""
     known = METADATA_RECORDS.get(record.api_key)
     if known is None:
-        return f"a metadata record is of type {record.api_key}, which logctl does not know"
+        return f"a metadata record is of type {record.api_key}, which logctl does not support"
     highest = known.versions.highest
-    return f"a {known.__name__} is written in version {record.version}, but logctl reads only up to {highest}"
+    return f"a {known.__name__} is written in version {record.version}, but logctl reads only up to version {highest}"
 
 
 def in_batches(records: Iterable[Any], size: int) -> Iterator[list[Any]]:

@@ -150,8 +150,9 @@ class ControllerTasks:
         before_ms, session_ms = self._logged_session_ms, self.sessions.timeout_ms
         if session_ms != before_ms:
             self._logged_session_ms = session_ms
-            reason = "A fenced broker was only slow" if session_ms > before_ms else "No slow broker was fenced lately"
-            self._log_event("controller", f"{reason}: broker sessions now last {session_ms} ms")
+            grew = session_ms > before_ms
+            reason = "A broker was fenced, but was slow, not down" if grew else "No slow broker was fenced recently"
+            self._log_event("controller", f"{reason}: the broker session timeout is now {session_ms} ms")
 
     def _is_unfenced(self, broker_id: int) -> bool:
         broker = self._metadata.image.brokers.get(broker_id)

@@ -55,7 +55,7 @@ DIRECTORY: Final = f"{TOPIC}-0"
 LARGEST_BATCH_BYTES: Final = 8 << 20
 """What Apache's readers of the metadata log accept."""
 _READ_BYTES: Final = 1 << 20
-_HINT: Final = "Nothing was changed. Restore the directory from a backup"
+_HINT: Final = "Nothing was changed. Restore the node's metadata log directory from a backup"
 _TOO_NEW: Final = "Nothing was changed. Use a version of logctl that supports this metadata"
 
 
@@ -99,8 +99,8 @@ def load(
     log.notes.clear()
     if log.end_offset < replay.start:
         notes.append(
-            f"{path} ends at offset {log.end_offset}, before its snapshot ends ({replay.start}): "
-            "continuing after the snapshot"
+            f"{path} ends at offset {log.end_offset}, but its snapshot ends at offset {replay.start}: "
+            "the metadata log is emptied and continues at the snapshot's end offset"
         )
         log.truncate_fully_at(replay.start, now_ms)
     if log.end_offset != replay.end:

@@ -242,7 +242,9 @@ class QuorumChannel:
         elif now_ms - self._lost_since_ms > _SILENCE_MS:
             found = (self.addresses.find(node_id) for node_id in self.addresses.to_ask())
             named = dict.fromkeys(f"{at.host}:{at.port}" for at in found if at is not None)
-            self._complain(f"No leader of the quorum found; still trying {', '.join(named)}")
+            self._complain(
+                f"No leader of the metadata quorum found; still trying the controllers at {', '.join(named)}"
+            )
 
     def _complain(self, message: str) -> None:
         if message and message != self._complained:
@@ -359,7 +361,7 @@ class QuorumChannel:
             return
         self._snapshot = self._asked = None
         self._metadata.install(download.snapshot, bytes(download.data))
-        self._log_event("metadata", f"Loaded the leader's snapshot {download.snapshot.file_name}")
+        self._log_event("metadata", f"Loaded the quorum leader's metadata snapshot {download.snapshot.file_name}")
 
     # ---- coming in ----
 

@@ -121,7 +121,7 @@ class SnapshotKeeper:
     def failed(self, task: SnapshotTask, fault: DiskFault) -> None:
         """The log still holds everything; it is tried again when as much again was written."""
         self._runs = False
-        self._notes.append(f"The snapshot {task.snapshot.file_name} could not be written: {fault.message}")
+        self._notes.append(f"The metadata snapshot {task.snapshot.file_name} could not be written: {fault.message}")
 
     def written(self, task: SnapshotTask) -> None:
         """It is on disk: older snapshots but one go, and the log that they alone needed."""

@@ -27,8 +27,8 @@ def answer_change(
     if broker.metadata.is_leader and not broker.quorum_channel.addresses.own:
         raise WireError(
             errors.UNSUPPORTED_VERSION,
-            "This node is configured as a single-node quorum: first give it a listener for other nodes "
-            "(controller.listener.names) and raise kraft.version to 1",
+            "The voters cannot be changed while this node is configured as a single-node quorum: first give the node a "
+            "listener for other nodes (controller.listener.names) and raise kraft.version to 1",
         )
 
     def done(refusal: WireError | None) -> None:

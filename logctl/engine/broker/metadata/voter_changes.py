@@ -40,7 +40,7 @@ Done = Callable[[WireError | None], None]
 _OBSERVED_MS: Final = 3_600_000
 _OTHERS: Final = {
     errors.INCONSISTENT_CLUSTER_ID: "that node belongs to another cluster",
-    errors.INVALID_VOTER_KEY: "that node has another id or another log directory",
+    errors.INVALID_VOTER_KEY: "that node has a different node id or directory id than the request names",
 }
 
 
@@ -111,7 +111,7 @@ class VoterChanges:
         voters = self._metadata.raft.voter_set
         known = voters.get(node_id)
         if known is None or known.directory_id != directory_id:
-            where = f" with directory {uuid_text(directory_id)}" if known is not None else ""
+            where = f" with directory id {uuid_text(directory_id)}" if known is not None else ""
             raise WireError(
                 errors.VOTER_NOT_FOUND,
                 f"Node {node_id} is not a voter{where}"
@@ -127,7 +127,7 @@ class VoterChanges:
         self._check_leader(cluster_id)
         if epoch != raft.epoch:
             code = errors.FENCED_LEADER_EPOCH if epoch < raft.epoch else errors.UNKNOWN_LEADER_EPOCH
-            raise WireError(code, f"The current leader epoch is {raft.epoch}")
+            raise WireError(code, f"The request has leader epoch {epoch}, but the quorum is in epoch {raft.epoch}")
         if not raft.voter_set.has(voter.node_id, voter.directory_id):
             raise WireError(errors.VOTER_NOT_FOUND, f"Node {voter.node_id} is not a voter")
         self._endpoint_of(voter)
@@ -233,7 +233,7 @@ class VoterChanges:
             raise WireError(
                 errors.INVALID_UPDATE_VERSION,
                 f"kraft.version cannot be set to {level}: voter {', '.join(map(str, silent))} has not reported its "
-                "directory and addresses yet; every voter must be running",
+                "directory id and addresses yet; every voter must be running",
             )
         unable = [one.node_id for one in self._told.values() if not one.lowest <= level <= one.highest]
         if unable:
@@ -247,7 +247,7 @@ class VoterChanges:
         self._waiting = (metadata.clock() + timeout_ms, done) if timeout_ms > 0 and not at_once else None
 
         def committed() -> None:
-            self._log_event("quorum", f"The voters are now {', '.join(map(str, metadata.raft.voters))}")
+            self._log_event("quorum", f"The quorum voters are now nodes {', '.join(map(str, metadata.raft.voters))}")
             finish(None)
 
         def finish(refusal: WireError | None) -> None:
@@ -276,4 +276,4 @@ class VoterChanges:
 
 def _from(voter: VoterNode) -> str:
     known = voter.directory_id != ANY_DIRECTORY
-    return f" with directory {uuid_text(voter.directory_id)}" if known else ""
+    return f" with directory id {uuid_text(voter.directory_id)}" if known else ""

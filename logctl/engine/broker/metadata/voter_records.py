@@ -104,7 +104,7 @@ def note_snapshot(history: VoterHistory, end_offset: int, controls: Iterable[Con
 def control_objection(control: ControlRecord) -> str | None:
     """Why a control record needs a newer version; None when it does not."""
     if isinstance(control.message, UnknownRecord):
-        return f"a control record is of type {control.kind}, which logctl does not know"
+        return f"a control record is of type {control.kind}, which logctl does not support"
     if control.kind == CONTROL_KRAFT_VERSION and control.message.kraft_version > NEWEST_KRAFT_VERSION:
         return f"kraft.version is {control.message.kraft_version}, but logctl reads only up to {NEWEST_KRAFT_VERSION}"
     return None

@@ -108,7 +108,7 @@ class LogDirMoves:
         log = self._open(replica, path, now_ms, start_offset=None)
         self._moves[replica] = LogDirMove(replica, source, target, log)
         self._due_ms = now_ms
-        self._log_event("move", f"Moving {place.folder} from {source.path} to {target.path}")
+        self._log_event("move", f"Moving partition {place.folder} from {source.path} to {target.path}")
 
     def _open(self, replica: Replica, path: str, now_ms: int, start_offset: int | None) -> Log:
         return Log.open(
@@ -157,7 +157,8 @@ class LogDirMoves:
             if directory in (move.source, move.target):
                 del self._moves[move.replica]
                 self._log_event(
-                    "move", f"Cannot move {move.place.folder} to {move.target.path}: {directory.path} failed"
+                    "move",
+                    f"Cannot move {move.place.folder} to {move.target.path}: log directory {directory.path} failed",
                 )
 
     def close(self) -> None:

@@ -166,11 +166,11 @@ class ReplicaManager:
         self._openings.follow(delta.new)
         for topic in delta.created:
             opened = self._apply_partitions(topic, {})
-            self._log_event("topic", f"Created {topic.name} with {_count(opened, 'partition')} on this node")
+            self._log_event("topic", f"Created topic {topic.name} with {_count(opened, 'partition')} on this node")
         for before, after in delta.changed:
             opened = self._apply_partitions(after, before.partitions)
             if opened:
-                self._log_event("topic", f"{after.name} got {_count(opened, 'more partition')} on this node")
+                self._log_event("topic", f"Topic {after.name} got {_count(opened, 'more partition')} on this node")
         if delta.configs:
             self._apply_configs(delta)
         self._save_corrections()
@@ -420,7 +420,7 @@ class ReplicaManager:
         self._openings.forget(topic.name)
         if gone:
             self._removals.rename()
-            self._log_event("topic", f"Deleted {topic.name} with {_count(gone, 'partition')}")
+            self._log_event("topic", f"Deleted topic {topic.name} with {_count(gone, 'partition')}")
 
     def _leave(self, topic: TopicImage, number: int) -> bool:
         """Others hold this partition now; returns whether this node had a replica."""
@@ -438,7 +438,7 @@ class ReplicaManager:
         self._close_off(location)
         if replica.awake:
             self._run_logging_faults(partial(replica.log.close, clean=False))
-        self._openings.set_aside(location.place, location.directory, "is damaged and will be copied again")
+        self._openings.set_aside(location.place, location.directory, "is damaged and will be copied from the leader")
         topic = TopicImage(replica.topic, replica.topic_id, {})
         self._open(topic, replica.partition, partition, None)
 

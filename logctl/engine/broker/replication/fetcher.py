@@ -417,7 +417,8 @@ class Fetcher:
             if fetched.error_code == errors.TOPIC_AUTHORIZATION_FAILED and not self._refusal_is_logged:
                 self._refusal_is_logged = True
                 self._node.log_event(
-                    f"Broker {self.leader_id} refuses this follower, whose principal needs CLUSTER_ACTION"
+                    f"Broker {self.leader_id} denies replication to this node, whose principal needs CLUSTER_ACTION "
+                    "on the cluster"
                 )
             self._pause_one(copied, now_ms)
         elif fetched.diverging_epoch.epoch >= 0 or fetched.diverging_epoch.end_offset >= 0:

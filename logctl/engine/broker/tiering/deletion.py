@@ -39,7 +39,7 @@ class SegmentDeletion:
         self._tier = tier
         self._deleting: set[RemotePartition] = set()
         self._discarded: list[RemoteSegment] = []
-        self._discard_fault = TaskFault("Deleting the objects of cancelled uploads", tier.log_event)
+        self._discard_fault = TaskFault("Deleting cancelled segment uploads from remote storage", tier.log_event)
         self._noted: dict[RemotePartition, list[RemoteSegment]] = {}
         self._barrier: int | None = None
         """The image is new enough for the noted segments when its next producer id is at least this."""

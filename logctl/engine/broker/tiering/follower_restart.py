@@ -64,7 +64,7 @@ class FollowerRestart:
         def answered(response: Any) -> None:
             answer = None if response is None else response.topics[0].partitions[0]
             if answer is not None and answer.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
-                hint = "Allow the principal of the nodes to describe the topic"
+                hint = "Grant the brokers' principal DESCRIBE on the topic"
                 self._failed(LogctlError(f"Broker {self._replica.leader_id} refuses to list offsets", hint))
             elif answer is None or answer.error_code or not self._is_current():
                 self._partition.is_restarting = False
@@ -91,8 +91,8 @@ class FollowerRestart:
 
     def _try_next(self) -> None:
         if not self._candidates:
-            message = "No remote segment ends within the local log of the leader"
-            self._failed(LogctlError(message, "The follower starts after the leader's next upload"))
+            message = "No remote segment ends within the leader's local log, so the follower has no offset to start at"
+            self._failed(LogctlError(message, "The follower starts replicating after the leader's next segment upload"))
             return
         replica = self._replica
         asked = OffsetForLeaderPartition(replica.partition, replica.leader_epoch, self._candidates[-1].last_epoch)
@@ -113,7 +113,7 @@ class FollowerRestart:
             epochs = LeaderEpochs.decode(objects.read_index(store, manifest, IndexKind.LEADER_EPOCH))
             producers = producer_snapshot.decode(objects.read_index(store, manifest, IndexKind.PRODUCER_SNAPSHOT))
             if epochs.at(segment.end_offset - 1) != segment.last_epoch:
-                raise ValueError("the leader epochs are not those of the segment")
+                raise ValueError("the leader epoch index does not match the segment's last leader epoch")
         except ValueError as problem:
             raise objects.damaged(store, objects.key_of(segment, objects.INDEXES), str(problem)) from None
         return RemotePart(self._start_offset, segment.end_offset, epochs.below(segment.end_offset), producers)

@@ -42,7 +42,7 @@ _SILENT_MS: Final = 10_000
 """Failures are reported after so long: a change of leader takes less."""
 _LATEST: Final = -1
 _EARLIEST: Final = -2
-_HINT: Final = "Check the topic with `logctl cluster health`; the nodes need the right to read and write it"
+_HINT: Final = "Check the topic with `logctl cluster health`; the brokers need READ and WRITE on the topic"
 
 
 class MetadataPartition:
@@ -278,7 +278,7 @@ class MetadataReader(Watcher):
         if not home.has_reported_garbage:
             home.has_reported_garbage = True
             place = f"offset {offset} of {METADATA_TOPIC}-{home.number}"
-            self._broker.log_event("tier", f"Skipping the record at {place}, and any like it: {problem}")
+            self._broker.log_event("tier", f"Skipping the record at {place}, and later unusable records: {problem}")
 
 
 def _shape(topic: TopicImage) -> tuple[bytes, int]:

@@ -31,7 +31,7 @@ _TIMEOUT_MS: Final = 5000
 _RETRY_MS: Final = 250
 _SILENT_MS: Final = 10_000
 """Failures are reported after so long: a change of leader takes less."""
-_HINT: Final = "Check the topic with `logctl cluster health`; the nodes need the right to write it"
+_HINT: Final = "Check the topic with `logctl cluster health`; the brokers need WRITE on the topic"
 
 
 class _Sending:

@@ -48,7 +48,7 @@ class TieredPartition:
         self.read_fault = self.new_fault("Reading remote segments of")
         self.unreadable: tuple[RemoteSegment, Hashable] | None = None
         """The damaged segment that `read_fault` is about, and the read that has failed."""
-        self.restart_fault = self.new_fault("Starting a follower behind the remote segments of")
+        self.restart_fault = self.new_fault("Starting replication at the end of a remote segment of")
         self.is_restarting = False
         self._is_checking = False
         self._checked = (0, 0)
@@ -101,7 +101,7 @@ class TieredPartition:
         return LogctlError(
             f"{METADATA_TOPIC} lists no segment for the offsets {hole.start_offset} to {hole.end_offset - 1} of "
             f"{self.key.name}",
-            "Recover the records with `logctl tier restore`, or give them up with `logctl topic trim`",
+            "Recover the records with `logctl tier restore`, or accept their loss with `logctl topic trim`",
         )
 
     def visit(self, now_ms: int) -> None:
@@ -114,7 +114,7 @@ class TieredPartition:
             return
         if replica.is_leader:
             if (expired_end := self.remote.expired_end(replica.log, now_ms)) > replica.log.start_offset:
-                self._begin_at(expired_end, "remote segments are beyond retention.ms or retention.bytes")
+                self._begin_at(expired_end, "the earlier remote segments exceed retention.ms or retention.bytes")
                 self.wake()
                 return
             if self.uploads:

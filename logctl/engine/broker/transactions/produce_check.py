@@ -75,7 +75,7 @@ class ProduceCheck:
         if code := (self._codes or {}).get((replica.topic, replica.partition), errors.CONCURRENT_TRANSACTIONS):
             raise self._error(code)
         if sequence > first_sequence:
-            message = f"Producer {producer_id} sent sequence number {sequence}, but {first_sequence} was expected first"
+            message = f"Producer {producer_id} sent sequence number {sequence} before sequence number {first_sequence}"
             raise WireError(errors.OUT_OF_ORDER_SEQUENCE_NUMBER, message)
 
     def _error(self, code: int) -> WireError:
@@ -83,6 +83,6 @@ class ProduceCheck:
             code = code if self._version >= FIRST_VERSION_WITH_ABORTABLE else errors.INVALID_TXN_STATE
             return WireError(code, "The partition was not added to the transaction")
         if code in _TEMPORARY and not (self._adds and code == errors.CONCURRENT_TRANSACTIONS):
-            message = f"The transaction coordinator could not verify the partition: {errors.describe(code).name}"
+            message = f"Could not verify that the partition is in the transaction: {errors.describe(code).name}"
             return WireError(errors.NOT_ENOUGH_REPLICAS, message)
         return WireError(code)

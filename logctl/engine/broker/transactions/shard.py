@@ -229,7 +229,7 @@ class TransactionShard:
             self.transactions[transactional_id] = Transaction.from_record(transactional_id, record.value)
             self._index(self.transactions[transactional_id])
         else:
-            raise ValueError(f"the record's value has version {record.version}, which is too new")
+            raise ValueError(f"the record's value has version {record.version}, which is too new for this node")
 
     def replay_marker(self, producer_id: int, commit: bool) -> None:
         """No transaction writes to this topic."""
