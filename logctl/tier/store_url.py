@@ -125,7 +125,8 @@ def _parameters(parts: SplitResult) -> dict[str, str]:
         pattern, form = _VALUES[name]
         is_valid = value.isprintable() and re.fullmatch(pattern, value, re.ASCII)
         if not is_valid or (name == "endpoint" and not _is_address(value)):
-            raise UsageError(f"the parameter {name} in the remote store's URL must be {form}", "join parameters with &")
+            hint = "join parameters with &" if "=" in value else ""
+            raise UsageError(f"the parameter {name} in the remote store's URL must be {form}", hint)
         found[name] = value
     if "sse_kms_key_id" in found and not found.get("sse", "").startswith("aws:kms"):
         raise UsageError("the parameter sse_kms_key_id has no effect without sse=aws:kms", "add &sse=aws:kms")

@@ -73,6 +73,22 @@ def test_arguments_that_do_not_fit_are_named(arguments: dict[str, Any], message:
         find("topic", "create").operation(arguments)
 
 
+@pytest.mark.parametrize(("noun", "suggests_unset"), [("config", True), ("connector", False)])
+def test_a_setting_without_a_value_suggests_config_unset_only_for_kafka_settings(noun, suggests_unset) -> None:
+    settings = next(field for field in find(noun, "set").fields if field.name == "settings")
+    with pytest.raises(UsageError, match="a setting has the form name=value") as raised:
+        settings.convert(["tasks.max"])
+    assert ("logctl config unset" in raised.value.hint) == suggests_unset
+
+
+@pytest.mark.parametrize(
+    ("lifetime", "message"), [("soon", "is not a duration"), ("0s", "is too short"), ("9999999999w", "is too long")]
+)
+def test_a_wrong_token_lifetime_is_refused_with_its_cause(lifetime: str, message: str) -> None:
+    with pytest.raises(UsageError, match=f"the token period '{lifetime}' {message}"):
+        find("token", "create").operation({**find("token", "create").example, "lifetime": lifetime})
+
+
 def test_a_mistyped_verb_or_noun_is_answered_with_the_right_one() -> None:
     with pytest.raises(UsageError) as verb:
         find("topic", "crate")

@@ -115,5 +115,6 @@ def _period_ms(text: str | None) -> int:
         return UNSET_MS
     period_ms = span_ms(text.lower())
     if period_ms is None or not 1 <= period_ms < _LONGEST_MS:
-        raise UsageError(f"{text!r} is not a duration", "write a duration such as 30m, 12h or 7d")
+        problem = "is not a duration" if period_ms is None else f"is too {'short' if period_ms < 1 else 'long'}"
+        raise UsageError(f"the token period {text!r} {problem}", "write a duration such as 30m, 12h or 7d")
     return int(period_ms)

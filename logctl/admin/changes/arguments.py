@@ -203,7 +203,8 @@ def named_values(texts: Sequence[str], option: str = "", form: str = "NAME=VALUE
         name = name.strip()
         if not equals or not name:
             if form in ("NAME=VALUE", "SETTING=VALUE"):
-                hint = "" if option else "to restore a setting's default, run `logctl config unset`"
+                is_config_set = form == "SETTING=VALUE" and not option
+                hint = "to restore a setting's default, run `logctl config unset`" if is_config_set else ""
                 raise UsageError(f"{lead}{text}: a setting has the form name=value", hint)
             noun = form.partition("=")[0].lower()
             raise UsageError(f"{lead}{text}: a {noun} has the form {form.lower()}")
