@@ -23,7 +23,6 @@ however busy the process is. `probe` keeps an idle line for that purpose, and co
 from __future__ import annotations
 
 import errno
-import os
 import socket
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Sequence
@@ -119,7 +118,7 @@ class Peers:
         """Close a line whose responses are of no use any more; its pending requests fail at once."""
         line = self._lines.pop((node_id, lane), None)
         if line is not None:
-            line.fail("is not needed any more")
+            line.fail()
 
     def probe(self, node_id: int) -> None:
         """Watch that node's machine and process, from now on."""
@@ -131,7 +130,7 @@ class Peers:
 
     def _open(self, node_id: int, lane: str, old: _Line | None) -> _Line | None:
         if old is not None:
-            old.fail("has changed its address")
+            old.fail()
         endpoint = self._find(node_id, lane)
         if endpoint is None:
             self._lines.pop((node_id, lane), None)
@@ -148,7 +147,7 @@ class Peers:
         """Close every line; pending requests fail."""
         self.closed = True
         for line in self._lines.values():
-            line.fail("is not needed any more")
+            line.fail()
         self._lines.clear()
 
     # ---- for lines ----
@@ -234,7 +233,7 @@ class _Line:
     def _give_up_connecting(self) -> None:
         self._watch = None
         if not self._connected:
-            self._not_reached(errno.ETIMEDOUT, "does not answer")
+            self._not_reached(errno.ETIMEDOUT)
 
     # ---- the connection ----
 
@@ -254,7 +253,7 @@ class _Line:
         except BlockingIOError:
             pass
         except OSError as problem:
-            self._peers.loop.call_soon(self._not_reached, problem.errno, problem.strerror or str(problem))
+            self._peers.loop.call_soon(self._not_reached, problem.errno)
             return
         assert self._socket is not None
         self._peers.loop.add_writer(self._socket, self._writable)
@@ -264,7 +263,7 @@ class _Line:
             bare: Any = self._socket
             code = bare.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
             if code:
-                self._not_reached(code, os.strerror(code))
+                self._not_reached(code)
                 return
             self._open_channel(bare)
         elif self._secured:
@@ -343,7 +342,7 @@ class _Line:
             self._break_off(problem)
             return False
         if not count:
-            self.fail("closed the connection")
+            self.fail()
             return False
         self._traffic.bytes_in += count
         responses: list[tuple[Done, Any]] = []
@@ -438,9 +437,9 @@ class _Line:
         place = f"node {self._node_id} at {self.endpoint.host}:{self.endpoint.port}"
         explained = self._channel.explain(problem, place)
         if problem.errno in _UNREACHABLE:
-            self._not_reached(problem.errno, problem.strerror or str(problem))
+            self._not_reached(problem.errno)
         elif explained is None:
-            self.fail(problem.strerror or str(problem))
+            self.fail()
         else:
             self._break(f"{explained.message}. {explained.hint}".strip())
 
@@ -449,16 +448,16 @@ class _Line:
         if trouble != self._trouble:
             self._peers.note(f"The connection to node {self._node_id} failed: {trouble}")
         self._trouble = trouble
-        self.fail(trouble, responses)
+        self.fail(responses)
 
-    def _not_reached(self, code: int | None, reason: str) -> None:
-        self.fail(reason)
+    def _not_reached(self, code: int | None) -> None:
+        self.fail()
         if code == errno.ECONNREFUSED:
             self._peers.report(self._peers.refused, self._node_id, self.endpoint)
         elif code in _UNREACHABLE and self._probing:
             self._peers.report(self._peers.unreachable, self._node_id, self.endpoint)
 
-    def fail(self, reason: str, responses: Sequence[tuple[Done, Any]] = ()) -> None:
+    def fail(self, responses: Sequence[tuple[Done, Any]] = ()) -> None:
         """The line is broken: its requests fail, and the next attempt is a moment later. `responses` are responses that
         came before it broke."""
         loop = self._peers.loop
@@ -502,6 +501,6 @@ class _Line:
         self._watch = None
         oldest = next(self._unanswered(), None) or next(iter(self._waiting), None)
         if oldest is not None and oldest.deadline_s <= self._peers.loop.time():
-            self.fail("does not answer")
+            self.fail()
         else:
             self._watch_time()
