@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from itertools import groupby
 from pathlib import Path
+from statistics import mode
 from typing import Any, NamedTuple
 
 import typer
@@ -146,7 +147,8 @@ def index() -> str:
         for name, group in whole_app().commands.items()
         if not group.hidden
     )
-    return f"{_HEAD}## Nouns\n\n| Command | Content |\n| --- | --- |\n{rows}\n{_common_options(commands())}"
+    common = _COMMON_OPTIONS + "".join(_common_options())
+    return f"{_HEAD}## Nouns\n\n| Command | Content |\n| --- | --- |\n{rows}\n{common}"
 
 
 def pages() -> dict[str, str]:
@@ -164,20 +166,17 @@ def _page(noun: str, found: list[Command]) -> str:
     return f"# logctl {noun}\n\n{_prose(group.help or '')}\n{common}\n{contents}\n{sections}"
 
 
-def _common_options(found: list[Command]) -> str:
-    """The options that many commands share."""
-    shared: dict[str, Any] = {}
-    for one in found:
-        for parameter in one.click.params:
-            if parameter.name in FLAG_NAMES and (one.listing is not None or one.changes):
-                shared.setdefault(parameter.name, parameter)
-    return _COMMON_OPTIONS + "".join(_option(shared[name]) for name in FLAG_NAMES if name in shared)
+@cache
+def _common_options() -> list[str]:
+    """The lines of the options that many commands share, each with its most frequent help text."""
+    options = [parameter for command in commands() for parameter in command.click.params]
+    return [mode(_option(option) for option in options if option.name == name) for name in FLAG_NAMES]
 
 
 def _section(one: Command, level: str) -> str:
     own = [parameter for parameter in one.click.params if not getattr(parameter, "hidden", False)]
     arguments = [parameter for parameter in own if parameter.param_type_name == "argument"]
-    options = [p for p in own if p.param_type_name == "option" and p.name not in FLAG_NAMES]
+    options = [p for p in own if p.param_type_name == "option" and _option(p) not in _common_options()]
     usage = " ".join([one.path, "[OPTIONS]", *(_metavar(parameter) for parameter in arguments)])
     parts = [f"{level} {one.path}\n\n", _prose(one.click.help or ""), f"\nUsage: `{usage}`\n"]
     parameters = [_argument(parameter) for parameter in arguments] + [_option(parameter) for parameter in options]
