@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import pty
 import re
@@ -59,6 +60,17 @@ def test_following_shows_records_as_they_arrive_and_ends_with_ctrl_c(
         reader.send_signal(signal.SIGINT)
         out, err = reader.communicate(timeout=30)
     assert (reader.returncode, out, err) == (130, b"", b"")
+
+
+def test_ctrl_c_during_a_write_repeats_no_output(logctl: Logctl, topic: str, bootstrap: str) -> None:
+    with running(bootstrap, "record", "consume", topic, "-f") as reader:
+        pipe_bytes = fcntl.fcntl(reader.stdout, fcntl.F_SETPIPE_SZ, 1)
+        line = "x" * pipe_bytes + "does not fit into the pipe\n"
+        assert logctl("record", "produce", topic, stdin=line).code == 0
+        assert select.select([reader.stdout], [], [], 30)[0], "no output came"
+        reader.send_signal(signal.SIGINT)
+        out, err = reader.communicate(timeout=30)
+    assert (reader.returncode, len(out), out.decode(), err) == (130, len(line), line, b"")
 
 
 def test_a_line_is_sent_when_it_is_there_and_not_when_the_batch_is_full(

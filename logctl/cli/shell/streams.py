@@ -58,30 +58,43 @@ def _writer(number: int, before: Any, *, raises: bool) -> io.TextIOWrapper:
         number, encoding, by_line = os.open(os.devnull, os.O_WRONLY), "utf-8", False
     else:
         encoding, by_line = before.encoding, before.line_buffering or before.write_through
-    buffered = io.BufferedWriter(_Target(number, raises))
+    buffered = _Buffer(number, raises)
     return io.TextIOWrapper(buffered, encoding=encoding, errors="backslashreplace", line_buffering=by_line)
 
 
-class _Target(io.FileIO):
-    """The end of a standard stream, with its own way to fail."""
+class _Buffer(io.BufferedWriter):
+    """The buffer of a standard stream, which drops all output after the first error.
+
+    Errors are handled here and not in the raw file: Ctrl-C in Python code below the buffer would discard the count of
+    written bytes, and the buffer would write those bytes again.
+    """
 
     def __init__(self, number: int, raises: bool) -> None:
-        super().__init__(number, "w", closefd=False)
+        super().__init__(io.FileIO(number, "w", closefd=False))
         self._raises = raises
         self._lost = False
 
-    def write(self, data: Any) -> int | None:  # type: ignore[override]  # None: it would block
-        if self._lost:
-            return len(data)
-        try:
-            return super().write(data)
-        except OSError as error:
-            self._lost = True
-            if not self._raises:
-                return len(data)
-            if isinstance(error, BrokenPipeError):
-                raise ReaderGone from None
-            raise OutputLost(error.strerror) from None
+    def write(self, data: Any) -> int:
+        if not self._lost:
+            try:
+                return super().write(data)
+            except OSError as error:
+                self._fail(error)
+        return len(data)
+
+    def flush(self) -> None:
+        if not self._lost:
+            try:
+                super().flush()
+            except OSError as error:
+                self._fail(error)
+
+    def _fail(self, error: OSError) -> None:
+        if isinstance(error, BlockingIOError):
+            raise error
+        self._lost = True
+        if self._raises:
+            raise (ReaderGone() if isinstance(error, BrokenPipeError) else OutputLost(error.strerror)) from None
 
 
 def printed(text: str) -> int:
