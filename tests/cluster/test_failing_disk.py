@@ -16,7 +16,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.controller import CLUSTER_ID
 from support.node import Node
-from support.real_cluster import running_nodes
+from support.real_cluster import partitions_seen_by, running_nodes
 from support.waiting import wait_until
 
 from logctl.client.connections import Client, parse_addresses
@@ -65,14 +65,8 @@ def limited_files(path: Path) -> Iterator[Trouble]:
 
 def describe(node: Node) -> dict[int, tuple[int, list[int]]]:
     """(leader, in sync) of each partition."""
-    admin = KafkaAdminClient(bootstrap_servers=node.address)
-    told: Any = admin.describe_topics(["orders"])[0]["partitions"]
-    admin.close()
-    number, leader, isr = (
-        next(one for one in names if one in told[0])
-        for names in (("partition", "partition_index"), ("leader", "leader_id"), ("isr", "isr_nodes"))
-    )
-    return {one[number]: (one[leader], sorted(one[isr])) for one in told}
+    partitions = partitions_seen_by(node, "orders")
+    return {number: (partition.leader_id, sorted(partition.isr_nodes)) for number, partition in partitions.items()}
 
 
 def has_left(nodes: dict[int, Node], partition: int) -> bool:

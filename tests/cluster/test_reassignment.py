@@ -13,7 +13,7 @@ from kafka import KafkaConsumer, KafkaProducer
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.metadata_barrier import MetadataBarrier
 from support.node import Node
-from support.real_cluster import running_nodes
+from support.real_cluster import partitions_seen_by, running_nodes
 from support.tools import Shell, shared_tools
 from support.waiting import wait_until
 
@@ -52,15 +52,9 @@ def create(nodes: dict[int, Node], name: str, replicas: list[int]) -> None:
 
 
 def seen(node: Node, topic: str) -> tuple[int, list[int], list[int]]:
-    """(leader, replicas, in sync) of the first partition, as a node tells it."""
-    admin = KafkaAdminClient(bootstrap_servers=node.address)
-    told: Any = admin.describe_topics([topic])[0]["partitions"][0]
-    admin.close()
-    leader, replicas, isr = (told[name] for name in _NAMES if name in told)
-    return leader, list(replicas), sorted(isr)
-
-
-_NAMES: Final = ("leader", "leader_id", "replicas", "replica_nodes", "isr", "isr_nodes")
+    """(leader, replicas, in sync) of the first partition in the node's metadata."""
+    partition = partitions_seen_by(node, topic)[0]
+    return partition.leader_id, partition.replica_nodes, sorted(partition.isr_nodes)
 
 
 def is_so(node: Node, topic: str, expected: tuple[int, list[int], list[int]]) -> bool:

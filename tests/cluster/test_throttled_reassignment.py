@@ -6,14 +6,14 @@ import json
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 import pytest
 from kafka import KafkaProducer
 from kafka.admin import KafkaAdminClient, NewTopic
 from support.metadata_barrier import MetadataBarrier
 from support.node import Node
-from support.real_cluster import running_nodes
+from support.real_cluster import partitions_seen_by, running_nodes
 from support.tools import Shell, shared_tools
 from support.waiting import wait_until
 
@@ -54,10 +54,7 @@ def plan(folder: Path, topic: str, replicas: list[int]) -> str:
 
 
 def replicas_of(node: Node, topic: str) -> list[int]:
-    admin = KafkaAdminClient(bootstrap_servers=node.address)
-    told: Any = admin.describe_topics([topic])[0]["partitions"][0]
-    admin.close()
-    return sorted(told.get("replicas", told.get("replica_nodes")))
+    return sorted(partitions_seen_by(node, topic)[0].replica_nodes)
 
 
 def is_on(node: Node, topic: str, replicas: list[int]) -> bool:

@@ -24,7 +24,7 @@ from logctl.engine.node import new_uuid, wall_ms
 from logctl.engine.quorum.voters import VoterEndpoint, VoterNode, VoterSet
 from logctl.engine.storage.meta_properties import format_directories
 from logctl.local import local_nodes
-from logctl.wire.messages.metadata import MetadataRequest
+from logctl.wire.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponsePartition
 
 LOOPBACK: Final = "127.0.0.1"
 
@@ -96,6 +96,13 @@ def running_nodes(
 def _lists_all(node: Node, size: int) -> bool:
     with closing(Client(node.port, host=node.address.rpartition(":")[0])) as client:
         return len(client.ask(MetadataRequest(topics=[]), 12).brokers) >= size
+
+
+def partitions_seen_by(node: Node, topic: str) -> dict[int, MetadataResponsePartition]:
+    """A topic's partitions in this node's metadata. A client library would ask any listed broker, also a killed one."""
+    with closing(Client(node.port)) as client:
+        response = client.ask(MetadataRequest([MetadataRequestTopic(name=topic)], allow_auto_topic_creation=False), 12)
+    return {partition.partition_index: partition for partition in response.topics[0].partitions}
 
 
 def start_together(nodes: list[Node]) -> None:
