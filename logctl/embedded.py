@@ -374,7 +374,7 @@ class _Thread:
         self._thread = threading.Thread(target=self._run, args=(checked,), name="logctl-node", daemon=True)
         self._thread.start()
         if not self._ready.wait(timeout_s):
-            raise DeadlineExceeded(f"the node is not ready after {timeout_s:g} s")
+            raise DeadlineExceeded(f"the embedded node is not ready after {timeout_s:g} s")
         if self._failure is not None:
             raise self._failure
         return self._addresses

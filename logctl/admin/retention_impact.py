@@ -61,7 +61,7 @@ def local_retention_impact(plan: Plan, cluster: Cluster) -> list[str]:
         except LogctlError as error:
             lines.append(f"topic {topic}: cannot estimate how much data the local retention removes ({error.message})")
             continue
-        effect = f"up to {size_text(moved)} are deleted locally, in whole segments, once in remote storage"
+        effect = f"up to {size_text(moved)} are deleted locally, in whole segments, after upload to remote storage"
         held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk, not counting replication"
         lines.append(f"{held}; {effect if moved else 'nothing is deleted locally now'}")
     return lines
@@ -222,5 +222,6 @@ def _readers_text(cluster: Cluster, cuts: Mapping[TopicPartition, _Cut], deadlin
     if not names:
         if found.failures:
             return "some consumer groups could not be checked for unread records"
-        return "no consumer group that you may describe still has to read the records to be deleted"
-    return f"not yet read by {'group' if len(names) == 1 else 'groups'} {listed(names, _GROUPS_SHOWN)}"
+        return "no consumer group visible to you still has to read the records to be deleted"
+    groups = f"{'group' if len(names) == 1 else 'groups'} {listed(names, _GROUPS_SHOWN)}"
+    return f"the deletion includes records not yet read by {groups}"

@@ -199,6 +199,4 @@ def _check_terminal() -> None:
     if not sys.stderr.isatty():
         raise UsageError("the dashboard draws on standard error, which is not the terminal", "leave out 2>FILE")
     if os.environ.get("TERM", "") in ("", "dumb"):
-        raise UsageError(
-            "the dashboard cannot draw on a terminal of the type 'dumb'", "set TERM, for instance xterm-256color"
-        )
+        raise UsageError("the dashboard cannot run when TERM is unset or 'dumb'", "set TERM=xterm-256color")

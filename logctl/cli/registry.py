@@ -26,7 +26,7 @@ _Group = Annotated[
     typer.Option(
         "--group",
         metavar="GROUP",
-        help="Kafka group in which the registry instances elect the instance that writes to the schemas topic. "
+        help="Kafka group in which the registry instances elect their leader, which writes to the schemas topic. "
         "Default: schema-registry, or schema-registry-TOPIC if --topic is not the default.",
     ),
 ]
@@ -35,7 +35,7 @@ _SessionTimeout = Annotated[
     typer.Option(
         "--session-timeout",
         metavar="DURATION",
-        help="Time without heartbeats from the registry instance that writes schemas, after which another takes over.",
+        help="Time without heartbeats from the registry's leader, after which another instance becomes the leader.",
     ),
 ]
 _Compatibility = Annotated[
@@ -118,8 +118,8 @@ def run_command(
 ) -> ServiceMain:
     """Run a schema registry for Avro, JSON Schema and Protobuf, with Confluent's REST API.
 
-    The schemas are stored in a topic of the cluster. Instances with the same topic elect one writer, and each of them
-    accepts every request.
+    The schemas are stored in a topic of the cluster. Instances with the same topic elect a leader, which writes the
+    schemas; every instance accepts every request.
 
     \b
     Examples:

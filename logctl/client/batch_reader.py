@@ -87,7 +87,7 @@ class BatchReader(Consumer):
                 cursor.offset = max(cursor.offset, _behind(batch, cursor.stop))
         except WireError as error:
             if not kept:
-                raise OperationFailed(f"the leader's response has no readable record batch: {error}") from error
+                raise OperationFailed(f"the broker's fetch response has no readable record batch: {error}") from error
         if kept and cursor.offset == before:
             cursor.offset += 1
         return kept

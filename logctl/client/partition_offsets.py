@@ -137,7 +137,7 @@ def _round(
     for (node, what), answer in _answers(cluster, requests, deadline.at_most(deadline.left_s / 2)):
         if isinstance(answer, LogctlError):
             found.failures[f"broker {node}"] = type(answer)(
-                f"cannot read the offsets on broker {node}: {answer.message}", answer.hint
+                f"cannot read the partition offsets on broker {node}: {answer.message}", answer.hint
             )
         else:
             _take(answer, keep[what], again, found.failures)
@@ -212,7 +212,7 @@ def _take(
             continue
         for entry in topic.partitions:
             if entry.error_code not in (errors.NONE, errors.UNKNOWN_TOPIC_OR_PARTITION):
-                subject = f"cannot read the end offset of partition {entry.partition_index} of {topic.name}"
+                subject = f"cannot read the offsets of partition {entry.partition_index} of topic {topic.name}"
                 error = refusal(subject, entry.error_code)
                 if errors.describe(entry.error_code).retriable:
                     again[topic.name, entry.partition_index] = error

@@ -303,8 +303,8 @@ class TransactionalProducer:
         fenced: LogctlError
         if open_s * 1000 >= self.timeout_ms:
             fenced = TransactionTimedOut(
-                f"the coordinator aborted the transaction of {self.transactional_id}: it was open for longer than "
-                f"the transaction timeout of {self._timeout_text}"
+                f"the coordinator aborted the transaction of transactional id {self.transactional_id}: it was open "
+                f"for longer than the transaction timeout of {self._timeout_text}"
             )
         else:
             fenced = ProducerFenced(

@@ -426,7 +426,7 @@ class NodeProcess:
             self._cleaner.close()
             self._parts.metadata.snapshots.run = SnapshotTask.run
             self._parts.close()
-            self._log_event("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s")
+            self._log_event("stop", f"The node stopped cleanly in {time.monotonic() - begun:.1f} s")
         finally:
             self._loop.stop()
 

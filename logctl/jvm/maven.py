@@ -96,7 +96,7 @@ def _not_fetched(request: MavenRequest, output: list[str], command: list[str]) -
     text = errors[0] if errors else "Maven printed nothing"
     by_hand = f"Run Maven yourself to see its whole output: {shlex.join(command)}"
     if f"Could not find artifact {request.artifacts[0].group}" in text or "was not found in" in text:
-        return OperationFailed(f"Maven found no {request.title} in its repositories.", by_hand)
+        return OperationFailed(f"Maven did not find {request.title} in its repositories.", by_hand)
     if _NO_NETWORK.search(text):
         return OperationFailed(
             f"Maven could not fetch {request.title}: the Maven repository was not reached. {text}",

@@ -55,4 +55,5 @@ def exposure_remarks(text: str) -> list[str]:
     """For the node's log. `text` is empty or valid."""
     if not text or is_loopback(parse_address(text)[0]):
         return []
-    return [f"{SETTING} at {text} is open to other machines: topic and client names are readable without a login"]
+    exposure = "is open to other machines: topic and client names are readable without a login"
+    return [f"the metrics endpoint at {text} ({SETTING}) {exposure}"]

@@ -80,4 +80,4 @@ def password(folder: Path) -> str:
             local_nodes.write_private(path, os.urandom(24).hex())
         return path.read_text(encoding="utf-8").strip()
     except OSError as error:
-        raise OperationFailed(f"{path} cannot be used: {error.strerror}") from None
+        raise OperationFailed(f"the nodes' password file {path} cannot be used: {error.strerror}") from None

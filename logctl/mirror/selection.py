@@ -35,14 +35,14 @@ def is_never_copied(topic: str) -> bool:
 def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
     """Why a requested topic is left out. The topic of a service is copied if the definition has its exact name."""
     if is_never_copied(topic):
-        return "an internal topic, whose records are valid on one cluster only"
+        return "the topic is internal, and its records are valid on one cluster only"
     if definition.has_prefix and f".{definition.target_alias}." in f".{topic}":
         return f"the name marks the topic as a copy from {definition.target_alias}; copying it back would be a loop"
     if topic not in definition.topics:
         if _MIRROR_MAKER_TOPIC.fullmatch(topic):
-            return "a topic with a mirror's heartbeats, checkpoints or state; to copy it, give its name with --topic"
+            return "the topic holds a mirror's heartbeats, checkpoints or state; to copy it, name it with --topic"
         if _SERVICE_TOPIC.fullmatch(topic):
-            return "a topic with the state of a service, such as Kafka Connect; to copy it, give its name with --topic"
+            return "the topic holds the state of a service, such as Kafka Connect; to copy it, name it with --topic"
     return None
 
 

@@ -71,7 +71,7 @@ class NewestValues:
 
     def _unfinished(self, deadline: Deadline, is_held_back: bool) -> DeadlineExceeded:
         hint = "a transaction is open in the topic; see `logctl txn list`" if is_held_back else ""
-        return DeadlineExceeded(f"topic {self.topic} was not read to its end {deadline.limit}", hint)
+        return DeadlineExceeded(f"the mirror's state topic {self.topic} was not read to its end {deadline.limit}", hint)
 
     def _absorb(self, answer: Any) -> None:
         if not answer.records:

@@ -360,7 +360,7 @@ class _TopicPlanner:
             refusals = {target: failures[target] for target in concerned.keys() - single.keys()}
             for target, error in {**refusals, **validate(single)}.items():
                 del concerned[target].changes[name]
-                concerned[target].left_out[name] = f"refused by the target: {error.kafka_message}"
+                concerned[target].left_out[name] = f"the setting was refused by the target: {error.kafka_message}"
         for topic in failed:
             self._report_refusal(topic, failures[topic.target])
 

@@ -57,7 +57,7 @@ def plan_settings(source: TopicSettings, target: TopicSettings, *, is_new: bool)
             continue
         if name.startswith(_OF_BROKERS):
             if name in source.overrides and not is_equal:
-                plan.left_out[name] = "the right value depends on each cluster's own brokers"
+                plan.left_out[name] = "the setting's value depends on each cluster's own brokers"
         elif present is None or name in target.read_only:
             if name in source.overrides and not is_equal and name != _TIMESTAMP_DIFFERENCE:
                 state = "unknown" if present is None else "read-only"

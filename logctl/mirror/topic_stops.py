@@ -11,7 +11,7 @@ def refused(error: LogctlError, right: str, topic: str, side: str = "target") ->
     if isinstance(error, AccessDenied):
         advice = f"grant the mirror's user {right} on topic {topic} on the {side}"
         return PartitionStop(StopCause.NOT_AUTHORIZED, error.message, advice)
-    advice = "remove the cause, or leave the topic out with --exclude; the mirror tries again"
+    advice = "fix the cause of this error, or leave the topic out with --exclude; the mirror tries again"
     if error.kafka_name == "INVALID_REPLICATION_FACTOR":
         advice = "start the missing brokers of the target, or give a lower --replication-factor"
     elif right == "Create":

@@ -31,7 +31,7 @@ def read_json(text: str) -> Any:
         if "\\ud" in text or "\\uD" in text:
             write_json(document).encode()
     except json.JSONDecodeError as error:
-        raise InvalidSchema(f"line {error.lineno}, column {error.colno}: not JSON: {error.msg}") from None
+        raise InvalidSchema(f"line {error.lineno}, column {error.colno}: the schema is not JSON: {error.msg}") from None
     except _BadNumber as error:
         number = error.args[0]
         offset = next((token.start() for token in _TOKEN.finditer(text) if token[0].startswith(number)), 0)

@@ -39,6 +39,7 @@ class Need(NamedTuple):
         return all(resource is AclResource.CLUSTER for rights in self.any_of for _, resource in rights)
 
 
+_TOKEN_REFUSAL: Final = "the request is refused for an anonymous user or after a login with a delegation token"
 _ROWS: Final[dict[int, tuple[str, str]]] = {
     0: ("WRITE:TOPIC", "transactional batches always need WRITE:TRANSACTIONAL_ID as well"),
     1: ("READ:TOPIC", "follower fetches and fetches of the metadata log need CLUSTER_ACTION:CLUSTER instead"),
@@ -90,12 +91,9 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     35: ("DESCRIBE:CLUSTER", "an unauthorized request gets an empty response"),
     36: ("", "clients send this request before authentication"),
     37: ("ALTER:TOPIC", ""),
-    38: (
-        "CREATE_TOKENS:USER",
-        "creating a token for oneself needs no ACL; refused over plaintext or after a login by token",
-    ),
-    39: ("", "only the token's owner or a renewer may renew it; refused over plaintext or after a login by token"),
-    40: ("", "only the token's owner or a renewer may expire it; refused over plaintext or after a login by token"),
+    38: ("CREATE_TOKENS:USER", f"creating a token for oneself needs no ACL; {_TOKEN_REFUSAL}"),
+    39: ("", f"only the token's owner or a renewer may renew it; {_TOKEN_REFUSAL}"),
+    40: ("", f"only the token's owner or a renewer may expire it; {_TOKEN_REFUSAL}"),
     41: ("DESCRIBE:DELEGATION_TOKEN | DESCRIBE_TOKENS:USER", "describing the caller's own tokens needs no ACL"),
     42: ("DELETE:GROUP", ""),
     43: ("ALTER:CLUSTER", ""),

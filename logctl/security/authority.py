@@ -142,7 +142,7 @@ class CertificateAuthority:
         if not own.not_valid_before_utc <= datetime.now(UTC) <= own.not_valid_after_utc:
             period = f"{own.not_valid_before_utc:%F} to {own.not_valid_after_utc:%F}"
             raise UsageError(
-                f"the CA in {path} is valid only from {period}, not now",
+                f"the CA certificate in {path} is valid only from {period}, not now",
                 "renew the CA's certificate, or check this machine's clock",
             )
         if not {link.issuer for link in self._chain} <= {link.subject for link in self._chain}:

@@ -16,6 +16,6 @@ def elements(data: bytes) -> Iterator[tuple[int, bytes, bytes]]:
             length = int.from_bytes(data[at : at + size], "big")
             at += size
         if at + length > len(data):
-            raise ValueError("a DER element is truncated")
+            raise ValueError("the DER data of a key or certificate is truncated")
         yield tag, data[at : at + length], data[begin : at + length]
         at += length

@@ -110,13 +110,13 @@ def from_file(path: str, purpose: str, *, private: bool = True) -> str:
 
 
 def refuse_open_to_others(path: str, status: os.stat_result, purpose: str) -> None:
-    """Raises UsageError for a file whose mode lets somebody else read or write it."""
+    """Raises UsageError for a file whose mode lets other users read or write it."""
     if others_may_enter(status):
         raise UsageError(f"{purpose}: users other than the owner may read or write {path}", f"run: chmod 600 {path}")
 
 
 def others_may_enter(status: os.stat_result) -> bool:
-    """Is it a file that somebody else than its owner may read or write?"""
+    """Is it a file that users other than its owner may read or write?"""
     return stat.S_ISREG(status.st_mode) and bool(status.st_mode & 0o066)
 
 
@@ -130,7 +130,7 @@ def _from_keyring(place: str, purpose: str) -> str:
         import keyring
     except ImportError:
         raise UsageError(
-            f"{purpose}: keyring:{place} needs the package keyring, which is not installed",
+            f"{purpose}: keyring:{place} needs the Python package 'keyring', which is not installed",
             f"run: {install_command('keyring')}",
         ) from None
     try:
@@ -139,6 +139,7 @@ def _from_keyring(place: str, purpose: str) -> str:
         raise UsageError(f"{purpose}: the keyring cannot be read ({type(error).__name__})") from None
     if found is None:
         raise UsageError(
-            f"{purpose}: the keyring has no entry for {user} at {service}", f"run: keyring set {service} {user}"
+            f"{purpose}: the keyring has no entry for user {user} of service {service}",
+            f"run: keyring set {service} {user}",
         )
     return found

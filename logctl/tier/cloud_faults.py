@@ -51,11 +51,14 @@ class CloudFailure(NamedTuple):
         """`store`: its URL and endpoint. `action`: a noun, such as "an upload"."""
         answer = " ".join(filter(None, (f"HTTP {self.status}" if self.status else "", self.code)))
         if self.code in ("NoSuchBucket", "ContainerNotFound"):
-            return StoreFault(f"The bucket of {store} does not exist", "Create the bucket, or correct the URL")
+            hint = "Create the bucket, or correct the URL"
+            return StoreFault(f"The bucket of the remote store {store} does not exist", hint)
         if self.code in _REGION_CODES or "redirect without LOCATION" in self.text:
-            return StoreFault(f"The bucket of {store} is in another region", "Name its region in the URL: ?region=NAME")
+            hint = "Name the bucket's region in the URL: ?region=NAME"
+            return StoreFault(f"The bucket of the remote store {store} is in another region", hint)
         if self.code == "RequestTimeTooSkewed":
-            return StoreFault(f"The clocks of this machine and of {store} differ too much", "Set this machine's clock")
+            hint = "Set this machine's clock"
+            return StoreFault(f"The clocks of this machine and of the remote store {store} differ too much", hint)
         if self.is_refusal:
             hint = "Check that the credentials are valid and allow reading, writing, listing and deleting objects"
             return StoreFault(f"The remote store {store} refused {action} ({answer})", hint)

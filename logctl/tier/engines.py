@@ -35,7 +35,7 @@ class TierObstacle(NamedTuple):
     def refusal(self, topics: Sequence[str]) -> Declined:
         """The error for a change of engine with these tiered topics."""
         more = f" and {len(topics) - _NAMED_TOPICS} more" if len(topics) > _NAMED_TOPICS else ""
-        names = ", ".join(topics[:_NAMED_TOPICS]) + more
+        names = ("topic " if len(topics) == 1 else "topics ") + ", ".join(topics[:_NAMED_TOPICS]) + more
         return Declined(
             f"the records of {names} in remote storage would be unreadable: {self.reason}",
             f"{self.remedy}; or first take the topics out of tiered storage with `logctl tier disable`",
@@ -96,7 +96,7 @@ def retention_obstacle(metadata_configs: Mapping[str, str | None]) -> TierObstac
         return None
     wanted = " ".join(f"{name}={text}" for name, text in KEEPS_ALL.items())
     return TierObstacle(
-        f"Apache Kafka would remove records of {METADATA_TOPIC}, which has {', '.join(losing)}",
+        f"Apache Kafka would remove records of the topic {METADATA_TOPIC}, which is set to {', '.join(losing)}",
         f"run `logctl config set --topic {METADATA_TOPIC} {wanted}` while the nodes run logctl's engine",
     )
 
@@ -107,7 +107,7 @@ def logctl_obstacle(settings: Mapping[str, str]) -> TierObstacle | None:
         return _without_store()
     if settings.get(_METADATA_CLASS, "").strip().rpartition(".")[2] not in ("", "TopicBasedRemoteLogMetadataManager"):
         return TierObstacle(
-            f"logctl cannot read the list of remote segments that the class in {_METADATA_CLASS} stores",
+            f"logctl cannot read the list of remote segments kept by the custom class in the setting {_METADATA_CLASS}",
             "keep Apache Kafka as the engine",
         )
     return _of_plugin(settings) if _is_set(settings, PLUGIN_CLASS) else None

@@ -133,8 +133,8 @@ def read_manifest(store: ObjectStore, key: str) -> Manifest:
         document = json.loads(bytes(store.get(key, 0, _MANIFEST_MAX_BYTES)))
         if document["compression"] or document.get("encryption"):
             raise TransformedSegment(
-                f"logctl cannot read the segment of {key} in {store.url}: Apache Kafka's tiered storage plugin "
-                "compressed or encrypted the segment",
+                f"logctl cannot read the remote segment with the manifest {key} in {store.url}: Apache Kafka's tiered "
+                "storage plugin compressed or encrypted the segment",
                 "Run this cluster on Apache Kafka",
             )
         manifest = _manifest_in(document)

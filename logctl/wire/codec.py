@@ -184,7 +184,7 @@ class _ReaderSource(_Source):
 
     def null_or_refuse(self, length: str, into: str, nullable: bool, what: str) -> None:
         with self.block(f"if {length} < 0:"):
-            self.line(f"{into} = None" if nullable else f"raise Malformed('{what} may not be null')")
+            self.line(f"{into} = None" if nullable else f"raise Malformed('a required {what} field is null')")
 
     def sized(self, kind: Sized, nullable: bool) -> str:
         nullable = nullable or kind.name == "records"
@@ -196,7 +196,7 @@ class _ReaderSource(_Source):
             self.line(f"elif not {length}: {made} = ''")
         with self.block("else:"):
             self.line(f"{end} = pos + {length}")
-            self.line(f"if {end} > size: raise Malformed('{kind.name} is longer than its message')")
+            self.line(f"if {end} > size: raise Malformed('a {kind.name} field claims to be longer than its message')")
             slice_ = f"buffer[pos:{end}]"
             self.line(f"{made} = str({slice_}, 'utf-8')" if kind.name == "string" else f"{made} = {slice_}")
             self.line(f"pos = {end}")
@@ -219,7 +219,7 @@ class _ReaderSource(_Source):
     def bounded(self, count: str, element: Type) -> None:
         """Refuse a count that the rest of the buffer cannot hold, or for which there is no room (see above)."""
         least = _least_size(element, self.version, self.flexible)
-        self.line(f"if {count} * {least} > size - pos: raise Malformed('array is longer than its message')")
+        self.line(f"if {count} * {least} > size - pos: raise Malformed('an array is longer than its message')")
         if least < (4 if isinstance(element, Fixed) else SMALL_ELEMENT):
             self.counts_elements = True
             self.line(f"room -= {count}")
@@ -249,11 +249,11 @@ class _ReaderSource(_Source):
         self.line(f"{tag}, pos = uvarint(buffer, pos)")
         self.line(f"{length}, pos = uvarint(buffer, pos)")
         self.line(f"{end} = pos + {length}")
-        self.line(f"if {end} > size: raise Malformed('tagged field is longer than its message')")
+        self.line(f"if {end} > size: raise Malformed('a tagged field claims to be longer than its message')")
         for entry in behind_tags:
             with self.block(f"if {tag} == {entry.tag}:"):
                 self.line(f"{held[entry.name]} = {self.tagged_value(entry.type, self.version in entry.nullable)}")
-                self.line(f"if pos != {end}: raise Malformed('tagged field differs from its announced length')")
+                self.line(f"if pos != {end}: raise Malformed('a tagged field does not have its declared length')")
         self.line(f"pos = {end}")
 
 

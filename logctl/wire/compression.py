@@ -212,7 +212,7 @@ def _decompress_snappy(data: memoryview, limit_bytes: int) -> memoryview:
             position += len(_XERIAL_HEADER)
             continue
         if position + 4 > len(data):
-            raise DecompressionFailed("A snappy stream ends inside the length of a block")
+            raise DecompressionFailed("The snappy-compressed records are truncated: a block length is incomplete")
         (length,) = _INT32.unpack_from(data, position)
         position += 4
         if not 0 <= length <= len(data) - position:

@@ -55,7 +55,7 @@ UNKNOWN_SERVER_ERROR = _final(
 )
 NONE = _final(0, "NONE", "No error")
 OFFSET_OUT_OF_RANGE = _final(1, "OFFSET_OUT_OF_RANGE", "The offset is outside the partition's range of offsets")
-CORRUPT_MESSAGE = _retry(2, "CORRUPT_MESSAGE", "The record batch does not match its checksum, or is not a record batch")
+CORRUPT_MESSAGE = _retry(2, "CORRUPT_MESSAGE", "The record batch does not match its checksum, or is malformed")
 UNKNOWN_TOPIC_OR_PARTITION = _retry(
     3, "UNKNOWN_TOPIC_OR_PARTITION", "The topic or partition does not exist, or this node does not host it"
 )

@@ -38,7 +38,7 @@ _MOST_TEXT_MARKS: Final = 4
 _OBJECT_END: Final = ord("}")
 """In front of the header count 0 in most records. Lengths of 8,000 to 8,063 bytes end with it, and are not guessed."""
 _TOP_BIT_CLEAR: Final = (1 << 63) - 1
-_TOO_LONG: Final = "A number in a record takes more than ten bytes"
+_TOO_LONG: Final = "A record is malformed: a varint field takes more than ten bytes"
 
 
 class Columns(NamedTuple):
@@ -96,10 +96,10 @@ def read_joined(joined: bytes, sizes: Sequence[int], counts: Sequence[int], *, i
         key_length[is_null] = 0
         value = key + key_length
         if (key >= end).any() or (key_length >= end - key).any():
-            raise InvalidRecord("A record ends inside its key")
+            raise InvalidRecord("A record is truncated or malformed: its key is incomplete")
         has_value = data[value] != 1
     except IndexError:
-        raise InvalidRecord("The batch ends inside a record") from None
+        raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete") from None
     key_length[is_null] = -1
     since = ((since >> 1) & _TOP_BIT_CLEAR) ^ -(since & 1)
     return Columns(joined, first_rows, start, end, since, tail, delta >> 1, key, key_length, has_value)
@@ -118,10 +118,10 @@ def value_positions(columns: Columns) -> ValuePositions:
     try:
         stored, value = _numbers(np.frombuffer(columns.data, np.uint8), columns.key + np.maximum(columns.key_length, 0))
     except IndexError:
-        raise InvalidRecord("The batch ends inside a record") from None
+        raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete") from None
     length = ((stored >> 1) & _TOP_BIT_CLEAR) ^ -(stored & 1)
     if (length < -1).any() or (np.maximum(length, 0) >= columns.end - value).any():
-        raise InvalidRecord("A record ends inside its value")
+        raise InvalidRecord("A record is truncated or malformed: its value is incomplete")
     return ValuePositions(value, length, value + np.maximum(length, 0))
 
 
@@ -223,9 +223,9 @@ def _walk(data: bytes, count: int) -> Numbers:
             length, at = _long_number(data, length & 0x7F, at)
         at += length >> 1
     if at > len(data):
-        raise InvalidRecord("The batch ends inside a record")
+        raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete")
     if at < len(data):
-        raise InvalidRecord(f"{len(data) - at} extra bytes follow the {count} records of the batch")
+        raise InvalidRecord(f"The batch is malformed: {len(data) - at} extra bytes follow its {count} records")
     return np.array(found)
 
 

@@ -263,7 +263,7 @@ def control_type(batch: Buffer) -> tuple[int, bytes]:
     """Type (CONTROL_...) and value of the first record of a control batch; CONTROL_EMPTY if it has no record."""
     for record in iter_records(batch, limit_bytes=1 << 20):
         if record.key is None or len(record.key) < _CONTROL_KEY.size:
-            raise InvalidRecord("The key of a control record is too short")
+            raise InvalidRecord("A control record is malformed: its key is missing or too short")
         return _CONTROL_KEY.unpack_from(record.key)[1], record.value or b""
     return CONTROL_EMPTY, b""
 
@@ -285,13 +285,13 @@ def summarize_records(batch: Buffer, header: BatchHeader) -> RecordSummary:
     try:
         keyless, stored_deltas, end = _skim(b"".join((data, bytes(_RECORD_HEAD.size))), header.count)
     except (IndexError, OverflowError, struct.error):
-        raise InvalidRecord("The batch ends inside a record") from None
+        raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete") from None
     if end != len(data):
         raise InvalidRecord(f"The batch's record count, {header.count}, does not match its {len(data)} bytes of data")
     deltas = [(number >> 1) ^ -(number & 1) for number in stored_deltas]
     earliest, latest = header.base_timestamp + min(deltas), header.base_timestamp + max(deltas)
     if earliest < -1 << 63 or latest >= 1 << 63:
-        raise InvalidRecord("The timestamp of a record exceeds 64 bits")
+        raise InvalidRecord("A record is malformed: its timestamp exceeds 64 bits")
     return RecordSummary(keyless, earliest, latest)
 
 
@@ -375,9 +375,11 @@ def _iter_raw(header: BatchHeader, batch: Buffer, limit_bytes: int) -> Iterator[
             yield _read_record(data, position, end)
             position = end
     except IndexError:
-        raise InvalidRecord("The batch ends inside a record") from None
+        raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete") from None
     if position != len(data):
-        raise InvalidRecord(f"{len(data) - position} extra bytes follow the {header.count} records of the batch")
+        raise InvalidRecord(
+            f"The batch is malformed: {len(data) - position} extra bytes follow its {header.count} records"
+        )
 
 
 def _read_record(data: memoryview, position: int, end: int) -> RawRecord:
@@ -390,7 +392,7 @@ def _read_record(data: memoryview, position: int, end: int) -> RawRecord:
     if count:
         headers, position = read_headers(data, position, end, count)
     if position != end:
-        raise InvalidRecord(f"The length of a record differs from the length of its fields by {end - position} bytes")
+        raise InvalidRecord(f"A record is malformed: its length and its fields differ by {end - position} bytes")
     return delta, since, key, value, headers
 
 
@@ -400,7 +402,7 @@ def read_header_section(section: bytes) -> Headers:
         count, position = read_varint(section, 0)
         return read_headers(memoryview(section), position, len(section), count)[0]
     except IndexError:
-        raise InvalidRecord("A record ends inside its headers") from None
+        raise InvalidRecord("A record is truncated or malformed: its headers are incomplete") from None
 
 
 def read_headers(data: memoryview, position: int, end: int, count: int) -> tuple[Headers, int]:
@@ -411,7 +413,7 @@ def read_headers(data: memoryview, position: int, end: int, count: int) -> tuple
     for _ in range(count):
         name, position = _bytes(data, position, end)
         if name is None:
-            raise InvalidRecord("A record header has no name")
+            raise InvalidRecord("A record is malformed: a header has a null name")
         value, position = _bytes(data, position, end)
         found.append((name.decode("utf-8", "replace"), value))
     return tuple(found), position
@@ -421,7 +423,7 @@ def _bytes(data: memoryview, position: int, end: int) -> tuple[bytes | None, int
     length, position = read_varint(data, position)
     if length < 0:
         if length != -1:
-            raise InvalidRecord(f"A field of a record has the invalid length {length}")
+            raise InvalidRecord(f"A record is malformed: a key, value or header has the invalid length {length}")
         return None, position
     if length > end - position:
         raise InvalidRecord(f"A key, value or header of {length} bytes runs past the end of its record")
@@ -444,9 +446,9 @@ def read_varint(data: bytes | memoryview, position: int) -> tuple[int, int]:
             break
         shift += 7
         if shift > 63:
-            raise InvalidRecord("A number in a record takes more than ten bytes")
+            raise InvalidRecord("A record is malformed: a varint field takes more than ten bytes")
     if number >> 64:
-        raise InvalidRecord("A number in a record exceeds 64 bits")
+        raise InvalidRecord("A record is malformed: a varint field exceeds 64 bits")
     return (number >> 1) ^ -(number & 1), position
 
 
@@ -502,7 +504,7 @@ def end_txn_marker(*, commit: bool, coordinator_epoch: int, timestamp: int) -> N
 def end_txn_coordinator_epoch(value: bytes) -> int:
     """The coordinator epoch inside the value of a record made by `end_txn_marker`."""
     if len(value) < _END_TXN_VALUE.size:
-        raise InvalidRecord("The value of an end-of-transaction record is too short")
+        raise InvalidRecord("A transaction marker is malformed: its value is too short")
     epoch: int = _END_TXN_VALUE.unpack_from(value)[1]
     return epoch
 

@@ -181,7 +181,7 @@ def test_a_wildcard_in_a_name_is_no_pattern_unless_the_name_is_meant_literally()
     for kind, given in (("topic", None), ("topic", "literal"), ("group", None), ("group", "prefixed")):
         with pytest.raises(UsageError, match=f"as the literal name of one {kind}") as refused:
             pattern_meant([(kind, "ord*")], given)
-        assert refused.value.hint == f"to match every {kind} with this prefix, use ord with --pattern prefixed"
+        assert refused.value.hint == f"to match every {kind} with this prefix, use the name ord with --pattern prefixed"
 
 
 def test_hosts_go_with_the_principals_of_their_kind() -> None:
@@ -206,7 +206,7 @@ def test_only_what_is_missing_is_granted_and_can_be_taken_back() -> None:
     there, missing = rule(), rule(operation="write")
     plan = Grant((there, missing)).plan(seen(there))
     assert names(plan) == [str(missing)]
-    assert plan.notes == (f"{there} already exists",)
+    assert plan.notes == (f"the ACL '{there}' already exists",)
     [step] = plan.steps
     assert (step.action, step.risk, step.sentence) == ("acl.grant", Risk.SAFE, f"add the ACL: {missing}")
     assert step.undo is not None
@@ -242,7 +242,7 @@ def test_revoking_what_is_not_there_is_nothing_to_do() -> None:
     assert Revoke(Filter(("User:zoe",))).plan(seen(rule())).notes == ("no ACL matches",)
     plan = RevokeRules((rule("User:zoe"), rule())).plan(seen(rule()))
     assert names(plan) == [str(rule())]
-    assert plan.notes == (f"{rule('User:zoe')} does not exist",)
+    assert plan.notes == (f"the ACL '{rule('User:zoe')}' does not exist",)
 
 
 @pytest.mark.parametrize("wanted", [Filter(("User:alcie",)), Filter(resources=(("topic", "ordres"),))])

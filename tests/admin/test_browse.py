@@ -96,7 +96,7 @@ def test_a_record_that_is_cut_is_read_again(scan, logs):
 
 
 def test_a_record_that_is_gone_is_named(scan):
-    with pytest.raises(OperationFailed, match="partition 0 of t no longer has the record at offset 7"):
+    with pytest.raises(OperationFailed, match="partition 0 of topic t no longer has the record at offset 7"):
         read_record(scan, 0, 7)
 
 

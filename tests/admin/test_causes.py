@@ -386,7 +386,7 @@ def test_local_nodes_share_one_volume():
     [
         (RetentionRules(segment_bytes=10 * MIB), 0, "config set retention.bytes=715MiB", "85.0 MiB on this volume)"),
         (RetentionRules(), 1, "config set retention.bytes=12MiB segment.bytes=90MiB", "900.0 MiB on this volume)"),
-        (RetentionRules(newest_ms=NOW_MS - 50 * HOUR_MS), 1, "config set retention.ms=2d", "of orders (900.0 MiB)"),
+        (RetentionRules(newest_ms=NOW_MS - 50 * HOUR_MS), 1, "config set retention.ms=2d", "topic orders (900.0 MiB)"),
         (RetentionRules(deletes=False), 0, "compact trigger orders", "compact orders"),
     ],
     ids=["small segments", "one large segment", "idle", "compacted"],
@@ -463,7 +463,7 @@ def test_the_cause_of_a_backlog(group, expected):
 @pytest.mark.parametrize(
     ("rules", "rates", "detail", "setting"),
     [
-        (RetentionRules(retention_ms=24 * HOUR_MS), (0.0, 4.0), "records of orders in 2 h", "ms=3d"),
+        (RetentionRules(retention_ms=24 * HOUR_MS), (0.0, 4.0), "records of topic orders in 2 h", "ms=3d"),
         (RetentionRules(retention_ms=24 * HOUR_MS), (2.0, 4.0), "in 4 h", "ms=3d"),
         (RetentionRules(retention_bytes=1200 * KIB), (0.0, 4.0), "in 50 s", "bytes=3MiB"),
     ],

@@ -237,7 +237,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(quorum=QUORUM._replace(voters=tuple(map(replica, (1, 2, 3, 4))))),
         "info",
         "cluster",
-        "4 voters in the metadata quorum: it tolerates 1 failed voter, as would 3 voters",
+        "4 voters in the metadata quorum: it tolerates 1 failed voter, the same as a quorum of 3",
     ),
     (
         "quorum-voters",

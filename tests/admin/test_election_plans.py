@@ -48,12 +48,12 @@ def test_the_preferred_replica_becomes_leader_where_it_is_not() -> None:
 
 def test_where_the_preferred_replica_leads_there_is_nothing_to_do() -> None:
     plan = Elect(ElectionType.PREFERRED, {"a": None}).plan(snapshot(LED_BY_PREFERRED))
-    assert (plan.steps, plan.notes) == ((), ("a:0 is led by the preferred replica already",))
+    assert (plan.steps, plan.notes) == ((), ("partition a:0 is led by the preferred replica already",))
 
 
 def test_of_the_whole_cluster_those_without_a_candidate_are_left_with_a_warning() -> None:
     plan = Elect(ElectionType.PREFERRED).plan(snapshot(LED_BY_OTHER, PREFERRED_OUT_OF_SYNC))
-    assert plan.warnings == ("a:2: the preferred leader, broker 3, is not in sync",)
+    assert plan.warnings == ("partition a:2: the preferred leader, broker 3, is not in sync",)
     assert plan.steps[0].arguments["partitions"] == [["a", 1]]
 
 
@@ -81,7 +81,8 @@ def test_an_unclean_election_warns_of_lost_records() -> None:
 
 def test_an_unclean_election_touches_no_partition_that_has_a_leader() -> None:
     plan = Elect(ElectionType.UNCLEAN).plan(snapshot(LED_BY_PREFERRED, LED_BY_OTHER))
-    assert (plan.steps, plan.notes) == ((), ("a:0 has a leader already", "a:1 has a leader already"))
+    notes = ("partition a:0 has a leader already", "partition a:1 has a leader already")
+    assert (plan.steps, plan.notes) == ((), notes)
 
 
 def test_an_unclean_election_needs_a_running_replica() -> None:

@@ -93,7 +93,7 @@ def test_a_failed_step_does_not_hold_up_the_others(cluster: Cluster, tmp_path: P
     journal = Journal(tmp_path)
     events, error = run_plan(fake_resources.painting("a", "b"), cluster, journal)
     assert isinstance(error, PartialFailure)
-    assert (error.message, error.failures) == ("1 of 2 failed", ["toy a: TOO_WET: not now"])
+    assert (error.message, error.failures) == ("1 of 2 changes failed", ["toy a: TOO_WET: not now"])
     assert (fake_resources.painted["a"], fake_resources.painted["b"], names(events, ItemDone)) == (WHITE, RED, ["b"])
     assert state(journal) == "partly done"
 

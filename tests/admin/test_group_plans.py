@@ -51,11 +51,11 @@ def reset(
         (reset(ResetTo.EARLIEST), 10, ""),
         (reset(ResetTo.LATEST), 100, ""),
         (reset(ResetTo.OFFSET, 42), 42, ""),
-        (reset(ResetTo.OFFSET, 3), 10, "t-0 begins at offset 10: using 10 instead of 3"),
-        (reset(ResetTo.OFFSET, 300), 100, "t-0 ends at offset 100: using 100 instead of 300"),
+        (reset(ResetTo.OFFSET, 3), 10, "partition t-0 begins at offset 10: using 10 instead of 3"),
+        (reset(ResetTo.OFFSET, 300), 100, "partition t-0 ends at offset 100: using 100 instead of 300"),
         (reset(ResetTo.SHIFT, 5), 25, ""),
         (reset(ResetTo.SHIFT, -5), 15, ""),
-        (reset(ResetTo.SHIFT, -15), 10, "t-0 begins at offset 10: using 10 instead of 5"),
+        (reset(ResetTo.SHIFT, -15), 10, "partition t-0 begins at offset 10: using 10 instead of 5"),
         (reset(ResetTo.TIME, 1_700_000_000_000, times={("t", 0): 77}), 77, ""),
         (reset(ResetTo.TIME, 1_700_000_000_000, times={("t", 0): -1}), 100, ""),
         (reset(ResetTo.FILE, filed={"g": {("t", 0): 60}}), 60, ""),
@@ -84,12 +84,12 @@ def test_what_is_there_already_is_left_out() -> None:
 def test_all_topics_are_those_that_the_group_has_positions_in() -> None:
     plan = reset(ResetTo.LATEST, places=None).plan(seen(g=group(t_1=5, u_0=0, gone_3=9)))
     assert moved(plan) == {"g": {"t-1": 50, "u-0": 7}}
-    assert plan.warnings == ("gone-3 no longer exists: the committed offset of group g is not changed",)
+    assert plan.warnings == ("partition gone-3 no longer exists: the committed offset of group g is not changed",)
 
 
 def test_where_a_group_has_no_position() -> None:
     assert moved(reset(ResetTo.CURRENT).plan(seen(g=group()))) == {"g": {"t-0": 100}}
-    with pytest.raises(OperationFailed, match="group g has no committed offset in t-0 to shift from"):
+    with pytest.raises(OperationFailed, match="group g has no committed offset in partition t-0 to shift from"):
         reset(ResetTo.SHIFT, 1).plan(seen(g=group()))
     plan = reset(ResetTo.LATEST).plan(seen(g=None))
     assert plan.warnings == ("group g does not exist and will be created",)
@@ -208,10 +208,13 @@ def test_positions_are_copied() -> None:
 def test_committed_offsets_are_deleted() -> None:
     plan = DeleteOffsets("g", (("t", None), ("x", None), ("u", (3,)))).plan(seen(g=group(t_0=1, t_1=2, u_0=3)))
     assert moved(plan) == {"g": {"t-0": None, "t-1": None}}
-    assert plan.notes == ("group g has no committed offset in topic x", "group g has no committed offset in u-3")
+    assert plan.notes == (
+        "group g has no committed offset in topic x",
+        "group g has no committed offset in partition u-3",
+    )
     assert plan.risk is Risk.DESTRUCTIVE
     live = group("Stable", members=("desk on h",), t_0=20, u_0=1)
-    with pytest.raises(OperationFailed, match=r"group g reads t-0 \(desk on h\)"):
+    with pytest.raises(OperationFailed, match=r"group g reads partition t-0 \(desk on h\)"):
         DeleteOffsets("g", (("t", None),)).plan(seen(g=live))
     assert moved(DeleteOffsets("g", (("u", None),)).plan(seen(g=live))) == {"g": {"u-0": None}}
     with pytest.raises(OperationFailed, match="can only be deleted for a whole topic"):

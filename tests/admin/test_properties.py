@@ -180,7 +180,7 @@ def test_a_login_is_found_under_java_names_and_librdkafka_names(tmp_path: Path, 
         ("security.protocol=SASL_SSL\nsasl.mechanism=NTLM", "does not support NTLM"),
         ("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER", "OAUTHBEARER needs a token endpoint"),
         (SASL, "needs a user name"),
-        (SASL + "sasl.username=ann", "no password was given for ann"),
+        (SASL + "sasl.username=ann", "no password was given for user ann"),
         (SASL + f'sasl.jaas.config={JAAS} username="ann" password="canary-2";', "sasl.jaas.config is not a valid JAAS"),
         (SASL + f'sasl.jaas.config={JAAS} required username="ann" password="canary-2;', "quotation mark is not closed"),
         (SASL + f'sasl.jaas.config={JAAS} required username="ann" "canary-2";', "must have the form name=value"),
@@ -230,7 +230,7 @@ def test_a_keyring_is_asked_for_service_and_user(tmp_path: Path, monkeypatch: py
     keyring = pytest.importorskip("keyring")
     monkeypatch.setattr(keyring, "get_password", lambda service, user: {("a/b", "ann"): "kept"}.get((service, user)))
     assert password_of(tmp_path, "keyring:a/b/ann") == "kept"
-    with pytest.raises(UsageError, match="has no entry for bob at a/b") as caught:
+    with pytest.raises(UsageError, match="has no entry for user bob of service a/b") as caught:
         password_of(tmp_path, "keyring:a/b/bob")
     assert caught.value.hint == "run: keyring set a/b bob"
 

@@ -91,7 +91,7 @@ def test_a_quorum_without_a_leader_at_the_deadline_is_reported() -> None:
         scripted.answer("DescribeQuorum", lambda request, version: response(code=errors.NOT_LEADER_OR_FOLLOWER))
         with pytest.raises(OperationFailed, match="NOT_LEADER_OR_FOLLOWER") as refused:
             asked(scripted, timeout_s=0.5)
-        assert refused.value.hint == "a majority of the controllers must be running"
+        assert refused.value.hint == "check that a majority of the controllers is running"
         assert scripted.brokers[1].count("DescribeQuorum") > 1
 
 

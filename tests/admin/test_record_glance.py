@@ -80,7 +80,7 @@ def test_a_leader_that_never_sends_what_it_should_have_is_given_up(monkeypatch: 
     monkeypatch.setattr(record_glance, "_PATIENCE_S", 0.3)
     with leader(lambda partition, limit: fetched(partition)) as (cluster, asked):
         seen = glance(cluster, {("t", 0): Span(11, 50)}, Deadline(10.0))
-    assert str(seen.failures["t", 0]) == "partition 0 of t: the leader returned no records"
+    assert str(seen.failures["t", 0]) == "partition 0 of topic t: the leader returned no records"
     assert len(asked) < 20
 
 
@@ -107,4 +107,4 @@ def test_an_end_without_records_is_an_answer() -> None:
 def test_a_damaged_batch_is_reported_by_partition_and_offset(damage: Callable[[bytes], bytes]) -> None:
     with leader(lambda partition, limit: fetched(partition, damage(batch(10)))) as (cluster, _):
         seen = glance(cluster, {("t", 0): Span(10, 11)}, Deadline(10.0))
-    assert str(seen.failures["t", 0]).startswith("partition 0 of t cannot be read at offset 10: ")
+    assert str(seen.failures["t", 0]).startswith("partition 0 of topic t cannot be read at offset 10: ")

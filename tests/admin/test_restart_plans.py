@@ -58,30 +58,30 @@ def test_a_partition_with_another_replica_in_sync_is_not_blocked() -> None:
 def test_partitions_are_blocked_that_have_no_other_replica_or_too_few() -> None:
     topics = {"a": topic("a", (1,), (2,), (1, 3), missing=3), "b": topic("b", (1, 2, 3), missing=3)}
     assert blocked_by(1, topics, {"a": 1, "b": 2}) == [
-        "2 partitions of a cannot be read or written",
-        "1 partition of b refuse writes with acks=all",
+        "2 partitions of topic a cannot be read or written",
+        "1 partition of topic b will refuse writes with acks=all",
     ]
 
 
 def test_a_topic_whose_settings_cannot_be_read_may_be_blocked() -> None:
     assert blocked_by(1, {"a": topic("a", (1, 2, 3))}, {"a": UNREADABLE}) == [
-        "1 partition of a may refuse writes (this user cannot read the topics' min.insync.replicas)"
+        "1 partition of topic a may refuse writes (this user cannot read the topics' min.insync.replicas)"
     ]
 
 
 def test_a_restart_that_blocks_something_is_refused_unless_that_is_accepted() -> None:
     restart = RestartNodes((node(1),), "/data", RollingFacts(1, {"a": 1}))
-    with pytest.raises(Declined, match="while node 1 restarts, 1 partition of a cannot be read or written"):
+    with pytest.raises(Declined, match="while node 1 restarts, 1 partition of topic a cannot be read or written"):
         restart.plan(snapshot(topic("a", (1,))))
     plan = restart._replace(options=RollingOptions(blocking=True)).plan(snapshot(topic("a", (1,))))
-    assert plan.warnings == ("while node 1 restarts, 1 partition of a cannot be read or written",)
+    assert plan.warnings == ("while node 1 restarts, 1 partition of topic a cannot be read or written",)
     [change] = plan.changes
     assert change.resource == Resource("restart", "1@7@/data/node-1")
 
 
 def test_a_broker_that_does_not_answer_is_not_counted_as_in_sync() -> None:
     assert blocked_by(1, {"a": topic("a", (1, 2, 3))}, {"a": 2}, silent={3}) == [
-        "1 partition of a refuse writes with acks=all"
+        "1 partition of topic a will refuse writes with acks=all"
     ]
 
 

@@ -143,7 +143,7 @@ def test_of_several_topics_each_has_its_own_outcome() -> None:
 
     with ScriptedCluster(topics={"a": [1], "b": [1]}) as scripted, connected(scripted) as cluster:
         scripted.answer("DeleteTopics", answer)
-        with pytest.raises(PartialFailure, match="1 of 2 failed") as caught:
+        with pytest.raises(PartialFailure, match="1 of 2 changes failed") as caught:
             run(cluster, DeleteTopics(("a", "b")))
         assert caught.value.failures[0].startswith("cannot delete topic b: POLICY_VIOLATION")
         assert list(scripted.topics) == ["b"]

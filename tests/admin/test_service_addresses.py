@@ -73,7 +73,10 @@ def test_a_refusal_explains_a_withheld_login():
     save_context({"connect.url": "http://own:8083", "connect.basic.auth.user.info": "ann:pw"})
     with scripted_http(lambda _: (401, b"<html>")) as other, pytest.raises(AccessDenied) as refusal:
         get(CONNECT, connect=other.url)
-    withheld = "the login from context prod was not sent, because the URL is not in the connect.url set there"
+    withheld = (
+        "the login from context prod was not sent, because the URL is not in the connect.url of the same context or "
+        "file"
+    )
     assert withheld in refusal.value.hint
 
 

@@ -281,7 +281,7 @@ def electing(code: int, top: int = errors.NONE) -> Any:
     ("code", "top", "said"),
     [
         (errors.ELECTION_NOT_NEEDED, errors.NONE, None),
-        (errors.PREFERRED_LEADER_NOT_AVAILABLE, errors.NONE, "leader of t:0: PREFERRED_LEADER_NOT_AVAILABLE"),
+        (errors.PREFERRED_LEADER_NOT_AVAILABLE, errors.NONE, "leader of partition t:0: PREFERRED_LEADER_NOT_AVAILABLE"),
         (errors.NONE, errors.CLUSTER_AUTHORIZATION_FAILED, "cannot elect leaders: CLUSTER_AUTHORIZATION_FAILED"),
     ],
 )

@@ -81,7 +81,7 @@ def test_a_hanging_transaction_is_aborted_with_the_epochs_of_its_producer() -> N
 def test_one_that_is_over_needs_nothing() -> None:
     plan = ABORT.plan(seen(ABORT.resource, None))
     assert plan.steps == ()
-    assert plan.notes == ("no transaction that begins at offset 20 is open in partition 0 of orders",)
+    assert plan.notes == ("no transaction that begins at offset 20 is open in partition 0 of topic orders",)
 
 
 def test_one_that_does_not_hang_is_left_to_its_coordinator() -> None:
@@ -129,7 +129,8 @@ def test_a_transactional_id_with_nothing_open_needs_nothing() -> None:
 
 
 def test_a_transaction_whose_commit_is_decided_is_not_terminated() -> None:
-    with pytest.raises(OperationFailed, match="the transaction of pay is committed, and cannot be aborted") as raised:
+    committed = "the transaction of transactional id pay is committed, and cannot be aborted"
+    with pytest.raises(OperationFailed, match=committed) as raised:
         TERMINATE.plan(seen(TERMINATE.resource, {**ONGOING, "state": "PrepareCommit"}))
     assert "orders-0, orders-1" in raised.value.hint
 

@@ -44,13 +44,13 @@ def test_each_topic_is_a_step_of_its_own() -> None:
         "delete 5 records of topic a: partition 0 before offset 5",
         "delete 5 records of topic b: partition 0 before offset 5",
     ]
-    assert plan.warnings == ("every record of a:0 will be deleted",)
+    assert plan.warnings == ("every record of partition a:0 will be deleted",)
     assert plan.title == "trim 2 topics"
 
 
 def test_what_starts_there_already_is_nothing_to_do() -> None:
     plan = Trim({("a", 0): 5}).plan(snapshot(a_0=(7, 9, 1)))
-    assert (plan.steps, plan.notes) == ((), ("a:0 already starts at offset 7",))
+    assert (plan.steps, plan.notes) == ((), ("partition a:0 already starts at offset 7",))
 
 
 def test_nothing_can_be_cut_behind_the_end() -> None:

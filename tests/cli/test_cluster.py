@@ -76,7 +76,7 @@ def test_a_cluster_without_a_controller_is_reported_by_both_commands(scripted: S
     assert "no controller answers" in health.out
     reported = logctl(scripted, "cluster", "quorum", "--timeout", "2s")
     assert reported.code == 1
-    assert "a majority of the controllers must be running" in reported.err
+    assert "check that a majority of the controllers is running" in reported.err
 
 
 def test_without_the_api_the_quorum_is_one_sentence(scripted: ScriptedCluster) -> None:

@@ -65,7 +65,7 @@ def test_the_address_is_the_one_line_on_stdout_and_the_data_goes_with_the_node(t
     assert (data / "node-1" / "orders-0").is_dir()
     code, out, err = node.end(signal.SIGTERM)
     assert (code, out) == (0, "")
-    assert "Stopped cleanly" in err
+    assert "The node stopped cleanly" in err
     assert list(tmpdir.iterdir()) == []
 
 

@@ -41,7 +41,8 @@ def test_what_exists_is_refused_or_accepted_as_asked(logctl: Logctl, topic: str)
     assert accepted == (
         0,
         "",
-        f"warning: topic {topic} has partitions 1, not the requested 2\ntopic {topic} already exists; nothing to do\n",
+        f"warning: topic {topic} has partition count 1, not the requested 2\n"
+        f"topic {topic} already exists; nothing to do\n",
     )
 
 

@@ -145,7 +145,7 @@ def test_the_log_can_be_written_as_json(data: Path, port: int) -> None:
     assert node.process.wait(30) == 0
     entries = [json.loads(line) for line in node.log_text.splitlines()]
     assert {"time", "kind", "message"} <= set.intersection(*map(set, entries))
-    assert entries[-1]["message"].startswith("Stopped cleanly in")
+    assert entries[-1]["message"].startswith("The node stopped cleanly in")
 
 
 def test_a_node_that_was_killed_comes_back_with_what_it_had(data: Path, port: int) -> None:
@@ -185,7 +185,7 @@ def test_signals_that_arrive_together_stop_in_order(data: Path, port: int) -> No
     node.process.terminate()
     node.process.send_signal(signal.SIGINT)
     assert node.process.wait(30) == 0
-    assert "Stopped cleanly" in node.log_text
+    assert "The node stopped cleanly" in node.log_text
 
 
 def _sent_all_it_can(peer: socket.socket, request: bytes) -> bool:

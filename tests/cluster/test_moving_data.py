@@ -192,7 +192,7 @@ def test_a_node_is_drained_under_load_and_gets_its_replicas_back(logctl, tools, 
     file = tmp_path / "drain.json"
     [plan] = json.loads(logctl("reassign", "plan", "--drain", 3, "--save", file, "-o", "json").out)["plans"]
     assert plan["copied_bytes"] == plan["least_bytes"] > 500_000
-    assert "2 partitions in 2 batches" in logctl("reassign", "show", file, "--batch", 1, "--throttle", "none").out
+    assert "2 partitions in 2 waves" in logctl("reassign", "show", file, "--batch", 1, "--throttle", "none").out
     assert "not started" in logctl("reassign", "verify", file, code=6).out
     with steady_load(logctl.address, logctl.topic):
         logctl("reassign", "execute", file, "--batch", 1, *ANY_DISK, "-y")

@@ -102,7 +102,7 @@ def test_a_new_certificate_is_checked_before_it_is_used(folder, tmp_path):
     stranger, names = Authority(tmp_path), ("localhost", "127.0.0.1", "::1", "node")
     for setting, path, reason in (
         ("sasl_ssl.ssl.keystore", tmp_path / "absent.pem", "cannot be read"),
-        ("sasl_ssl.ssl.keystore", stranger.issue("node").pem, "not valid for 127.0.0.1"),
+        ("sasl_ssl.ssl.keystore", stranger.issue("node").pem, "not valid for these hosts: 127.0.0.1"),
         ("sasl_ssl.ssl.keystore", stranger.issue(*names).pem, "but the old one has CN=node,OU=nodes"),
         ("sasl_ssl.ssl.keystore", stranger.issue(*names, expired=True).pem, "is valid only from"),
         ("internal.ssl.truststore", stranger.trust, "could not connect to each other"),

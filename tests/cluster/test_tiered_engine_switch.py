@@ -12,7 +12,7 @@ from support.tier import create_tiered
 from logctl.local import local_nodes
 from logctl.local.node_engines import NodeEngines, load_engines, save_engines
 
-UNREADABLE = "the records of orders in remote storage would be unreadable: "
+UNREADABLE = "the records of topic orders in remote storage would be unreadable: "
 OTHER_PLUGIN = ("-c", "remote.log.storage.manager.class.name=com.example.Tier")
 
 

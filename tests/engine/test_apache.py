@@ -139,7 +139,10 @@ def test_an_unwritable_data_folder_is_named(tools: Path, tmp_path: Path, monkeyp
     ("output", "message"),
     [
         ("[ERROR] Could not transfer artifact a:b:pom:1: Unknown host somewhere", "Maven repository was not reached"),
-        ("[ERROR] Could not find artifact org.apache.kafka:kafka_2.13:jar:9.9.9", "Maven found no Apache Kafka 9.9.9"),
+        (
+            "[ERROR] Could not find artifact org.apache.kafka:kafka_2.13:jar:9.9.9",
+            "Maven did not find Apache Kafka 9.9.9",
+        ),
     ],
 )
 def test_reasons_of_a_failed_fetch_are_distinguished(tools: Path, output: str, message: str) -> None:

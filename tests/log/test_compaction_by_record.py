@@ -88,12 +88,12 @@ def payload(*keys: bytes, size: int = 10) -> bytes:
 @pytest.mark.parametrize(
     ("data", "count", "message"),
     [
-        (payload(b"a", b"b")[:-1], 2, "batch ends inside a record"),
-        (payload(b"a", b"b"), 1, "18 extra bytes follow the 1 records"),
-        (payload(b"a"), 2, "batch ends inside"),
-        (b"\x08\x00\x00\x00\x7e", 1, "ends inside its key"),
+        (payload(b"a", b"b")[:-1], 2, "batch is truncated or malformed: a record is incomplete"),
+        (payload(b"a", b"b"), 1, "18 extra bytes follow its 1 records"),
+        (payload(b"a"), 2, "batch is truncated or malformed"),
+        (b"\x08\x00\x00\x00\x7e", 1, "its key is incomplete"),
         (b"\x18\x00" + b"\xff" * 11, 1, "more than ten bytes"),
-        (b"\xff" * 12, 1, "batch ends inside|more than ten bytes"),
+        (b"\xff" * 12, 1, "batch is truncated or malformed|more than ten bytes"),
     ],
     ids=["cut", "too many", "too few", "key too long", "endless number", "endless length"],
 )

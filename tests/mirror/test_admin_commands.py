@@ -218,7 +218,7 @@ def test_a_failover_waits_for_an_open_transaction_but_not_for_its_marker(case: C
         patched.setattr(catch_up, "Deadline", lambda timeout_s: Deadline(0))
         refused = run_command(*words)
     assert refused.code == 1
-    assert f"a transaction is open in {case.name}-0" in refused.err
+    assert f"a transaction is open in partition {case.name}-0" in refused.err
     assert not case.is_failed_over
     case.end(producer, commit=False)
     case.commit(case.source, 12)
@@ -330,7 +330,7 @@ def test_groups_with_members_or_own_offsets_on_the_target_are_not_moved(case: Ca
     assert not case.is_failed_over
     case.pair.run_once(*case.options, "--exclude-group", own)
     done = case.logctl("failover", *QUIET, "-y")
-    assert done.err.count(f"group {active} is not moved: it has members on the target") == 1
+    assert done.err.count(f"the offsets of group {active} are not copied: the group has members on the target") == 1
     assert (case.committed(active), case.committed(own)) == (1, 1)
 
 

@@ -121,7 +121,7 @@ def test_deleted_records_stop_a_copy_that_has_begun_but_not_a_new_copy(source: M
     with reading(source, "expired", lambda position: position._replace(updated_ms=1, caught_up_ms=1)) as read:
         stop = read.until_stop()
         assert (stop.cause, stop.resumed.source_offset, stop.resumed.skipped) == (StopCause.RECORDS_EXPIRED, 6, 6)
-        assert "offsets 0 to 5 of partition 0 of expired" in stop.problem
+        assert "offsets 0 to 5 of partition 0 of topic expired" in stop.problem
         read.until_offset(3, 1)
         read.reader.seek(("expired", 0), stop.resumed)
         read.until_offset(10)

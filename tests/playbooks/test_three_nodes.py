@@ -209,7 +209,7 @@ def test_a_rolling_restart_stops_at_a_node_that_stays_down_and_checks_again_on_r
     )
     plan_id = next(plan.plan_id for plan in journalled(machines) if plan.plan().title.startswith("restart"))
     refused = machines("audit", "resume", plan_id, *here, "--timeout", "10s", code=4)
-    assert "1 partition of pairs refuse writes with acks=all" in refused.err
+    assert "1 partition of topic pairs will refuse writes with acks=all" in refused.err
     assert "add --blocking" in refused.err
     assert (None in pids(machines.data), len(set(before) & set(pids(machines.data)))) == (False, 2)
 

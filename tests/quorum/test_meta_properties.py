@@ -114,8 +114,8 @@ def test_a_directory_of_another_cluster_or_node_is_left_alone(
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ("", "version, cluster.id, node.id, directory.id is missing"),
-        ("version=1\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "cluster.id is missing"),
+        ("", "does not set version, cluster.id, node.id, directory.id"),
+        ("version=1\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "does not set cluster.id"),
         ("version=2\ncluster.id=c\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "the file's version is 2"),
         ("version=1\ncluster.id=c\nnode.id=one\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "node.id 'one' is invalid"),
         ("version=1\ncluster.id=\nnode.id=1\ndirectory.id=2nQu0lCJxNH_W5Hr5U2xbg\n", "cluster.id is empty"),

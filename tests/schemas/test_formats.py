@@ -23,7 +23,7 @@ def record(*names):
     ("text", "message"),
     [
         (" \n", "the schema is empty"),
-        ('{\n"type": }', "line 2, column 9: not JSON"),
+        ('{\n"type": }', "line 2, column 9: the schema is not JSON"),
         ("\n" + "[" * 100_000, "line 2: the schema is nested deeper than 128 levels"),
         ('{"a": "' + "é" * 600_000 + '"}', "the limit is 1048576"),
         ('{"a":\n1e999}', "line 2: the number 1e999 is out of range"),

@@ -39,7 +39,7 @@ def test_the_exporter_starts_without_its_cluster_and_follows_it(folder: Path, tm
     assert get(url, "/ready")[0] == 503
     last_success_s = gone.value("logctl_exporter_last_success_timestamp_seconds", part="offsets")
     assert last_success_s == back.value("logctl_exporter_reading_timestamp_seconds")
-    logged = re.findall(r"The offsets metrics are (\w+)", log_of("metrics"))
+    logged = re.findall(r"The metrics of the category 'offsets' are (\w+)", log_of("metrics"))
     assert logged == ["incomplete", "complete", "incomplete"]
     assert run_command("service", "stop", "metrics", *PATIENT).code == 0
     assert states() == {}

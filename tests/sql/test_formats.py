@@ -86,7 +86,7 @@ def test_a_json_value_is_converted_exactly_or_its_record_is_counted(database, co
         (b'{"b": "\xff"}', "the value is not UTF-8"),
         (b"[" * 100_000, "the value is nested too deeply"),
         (b'{"a": "secret"}', "the value has a string in the field A that INTEGER cannot hold exactly"),
-        (b"\0\0{}", "the value is not JSON; if it begins with a schema id, its format is AVRO, PROTOBUF or JSON_SR"),
+        (b"\0\0{}", "the value is not JSON; if it begins with a schema id, use the format AVRO, PROTOBUF or JSON_SR"),
     ],
     ids=lambda value: repr(value[:20]),
 )
@@ -224,7 +224,8 @@ def test_rowtime_comes_from_the_timestamp_column_except_for_tombstones(database,
     values = [f'{{"t": {text}}}'.encode(), None, b"{}", b'{"t": -5}']
     rows, unreadable = decoded(database, relation, values, select="ROWTIME")
     assert rows == [(3_600_250,), (1000,)]
-    assert unreadable == UnreadableRecords(2, 0, 2, "the column T has no time between the years 1970 and 9999")
+    reason = "the TIMESTAMP column T has no time between the years 1970 and 9999"
+    assert unreadable == UnreadableRecords(2, 0, 2, reason)
 
 
 def test_a_masked_part_is_null_where_its_column_cannot_hold_text(database):

@@ -61,7 +61,7 @@ def test_columns_equal_the_records(seed):
 def test_a_value_that_runs_past_its_record_is_refused():
     batch = build_batch([NewRecord(None, b"abc"), NewRecord(None, b"def")])
     batch[batch.index(b"abc") - 1] += 2
-    with pytest.raises(InvalidRecord, match="inside its value"):
+    with pytest.raises(InvalidRecord, match="its value is incomplete"):
         chunk_of([unpacked(batch)])
 
 

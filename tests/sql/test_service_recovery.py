@@ -235,7 +235,7 @@ def test_a_compacted_stream_is_not_rebuilt(case_of) -> None:
     case.send(case.s, "b", "a", "a")
     case.run_until(3)
     case.compact(case.s, 2)
-    assert f"on 3 records of partition 0 of {case.s}, and compaction has left 2" in case.failure("other")
+    assert f"on 3 records of partition 0 of topic {case.s}, and compaction has left 2" in case.failure("other")
 
 
 def test_aggregates_of_a_join_are_rebuilt_unless_a_row_came_after_its_partner(case_of) -> None:

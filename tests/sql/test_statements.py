@@ -524,7 +524,7 @@ def test_a_watermark_far_ahead_of_the_clock_is_a_warning_for_windows(operator) -
     operator.report("TOTALS", "running", watermark_ms=int(time.time() * 1000) + 60_000)
     assert [query["problem"] for query in operator.listed()] == [None, None]
     operator.report("TOTALS", "running", watermark_ms=in_2099_ms)
-    assert "the watermark is ahead of the clock by" in operator.listed("totals")[0]["problem"]
+    assert "the query's event-time watermark is ahead of the clock by" in operator.listed("totals")[0]["problem"]
     [cause], query_id = health(operator, code=1)["causes"], operator.query("TOTALS").id
     assert cause["title"] == f"Query {query_id} drops new records as late"
     assert f"logctl query restart {query_id} --from latest" in cause["hint"]

@@ -93,7 +93,7 @@ def test_conflicts_are_all_named_before_anything_is_written(folder, registry):
     registry.call("PUT", "/mode/gone", {"mode": "READONLY"})
     before = contents(registry)
     error = logctl("schema", "import", folder, "-y", code=1).err
-    assert "orders:1 needs schema id 1, which the registry already uses for another schema" in error
+    assert "orders:1 needs schema id 1, which another schema already has in the registry" in error
     assert "Orders:1 has schema id 2 in the registry, but schema id 5 in the export" in error
     assert "gone is in the read-only mode READONLY" in error
     assert contents(registry) == before
@@ -108,7 +108,7 @@ def test_a_failed_import_restores_the_mode_and_is_resumed(source, folder, regist
 
     with proxy(registry, fail_once) as url:
         error = logctl("schema", "import", folder, "--keep-global", "--registry", url, code=4).err
-        assert "gone:1 was not imported" in error
+        assert "version 1 of subject gone was not imported" in error
         assert "logctl audit resume" in error
         assert registry.get("/mode/gone") == {"mode": "READWRITE"}
         logctl("audit", "resume", "last")

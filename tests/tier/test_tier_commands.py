@@ -122,7 +122,7 @@ def test_enable_uploads_and_its_undo_stops_without_a_loss(logctl) -> None:
     enable = "tier enable plain --local-size 1 --retention 30d"
     preview = logctl.text(f"{enable} --dry-run")
     assert "records beyond the total retention (30 d) are deleted from the disks and from remote storage" in preview
-    assert "are deleted locally, in whole segments, once in remote storage" in preview
+    assert "are deleted locally, in whole segments, after upload to remote storage" in preview
     logctl(f"{enable} -y")
     wait_until_remote(logctl.address, "plain", 30)
     assert "already uses tiered storage" in logctl.text(enable)

@@ -78,7 +78,7 @@ def test_open_and_hanging_transactions_are_ended_in_their_own_way(cluster):
         dash.press("g", "A")
         dash.wait_for("logctl txn abort orders --partition 1 --start-offset 42")
         dash.press("escape", "j", "A")
-        dash.wait_for("transaction pay-1 is not hanging")
+        dash.wait_for("the transaction of transactional id pay-1 is not hanging")
         dash.press("ctrl+d")
         dash.wait_for("logctl txn terminate pay-1")
 

@@ -129,7 +129,7 @@ class TestSnappyFraming:
             decompress(compression.SNAPPY, header + struct.pack(">i", length) + self.raw(b"x"))
 
     def test_a_length_cut_short(self) -> None:
-        with pytest.raises(DecompressionFailed, match="inside the length"):
+        with pytest.raises(DecompressionFailed, match="a block length is incomplete"):
             decompress(compression.SNAPPY, self.framed() + b"\0\0")
 
     def test_a_block_that_claims_gigabytes(self) -> None:

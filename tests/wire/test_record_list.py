@@ -64,4 +64,4 @@ def test_a_length_of_minus_two_is_not_null(fields: bytes) -> None:
     batch = build_batch([NewRecord(b"", b"v")] * 4)
     batch[-4:] = fields
     stamp_max_timestamp(batch, 0, log_append_time=False)
-    assert str(outcome(read_records, batch)).endswith("A field of a record has the invalid length -2")
+    assert str(outcome(read_records, batch)).endswith("a key, value or header has the invalid length -2")

@@ -164,7 +164,7 @@ class TestRefusals:
         ("count", "complaint"),
         [
             (-1, "cannot fit"),
-            (2, "cannot fit|inside a record"),
+            (2, "cannot fit|a record is incomplete"),
             (0, "extra bytes follow"),
             ((1 << 31) - 1, "cannot fit"),
         ],

@@ -142,7 +142,7 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
         stem = name.rstrip("*")
         hint = "give an exact resource name, '*' for any name, or a name prefix with --pattern prefixed"
         if stem and "*" not in stem:
-            hint = f"to match every {kind} with this prefix, use {stem} with --pattern prefixed"
+            hint = f"to match every {kind} with this prefix, use the name {stem} with --pattern prefixed"
         raise UsageError(f"an ACL treats {name} as the literal name of one {kind}, not as a pattern", hint)
     return pattern
 

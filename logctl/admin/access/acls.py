@@ -104,9 +104,9 @@ class Grant(NamedTuple):
         present = set(rules_seen(snapshot))
         wanted = dict.fromkeys(self.rules)
         missing = [rule for rule in wanted if rule not in present]
-        notes = tuple(f"{rule} already exists" for rule in wanted if rule in present)
+        notes = tuple(f"the ACL '{rule}' already exists" for rule in wanted if rule in present)
         changes = tuple(Change(_resource(rule), None, _state(rule)) for rule in missing)
-        doubts = (f"{rule} may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
+        doubts = (f"the ACL '{rule}' may have no effect: {reason}" for rule in missing if (reason := ineffective(rule)))
         warnings = (*doubts, *_lockouts(missing, present))
         plan = Plan(f"add {_count(missing or self.rules)}", changes, (), notes, warnings, snapshot.cluster_id)
         return plan._replace(steps=(granting(missing),), wants=_looks(missing)) if missing else plan
@@ -159,7 +159,7 @@ class RevokeRules(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         present = set(rules_seen(snapshot))
-        notes = tuple(f"{rule} does not exist" for rule in self.rules if rule not in present)
+        notes = tuple(f"the ACL '{rule}' does not exist" for rule in self.rules if rule not in present)
         going = [rule for rule in self.rules if rule in present]
         plan = revoking(going, snapshot.cluster_id) if going else Plan("remove ACLs", cluster_id=snapshot.cluster_id)
         return plan._replace(notes=notes)

@@ -29,7 +29,7 @@ class ListedQuota(TypedDict):
 class DescribedLimit(TypedDict):
     limit: str
     value: Annotated[float, "the quota limit, in bytes/s, percent of a thread's time, or a count per second"]
-    each: Annotated[str, "where the quota limit counts: 'per broker', or 'of the controller' (cluster-wide)"]
+    each: Annotated[str, "the quota limit's scope: 'per broker', or 'of the controller' (cluster-wide)"]
     meaning: str
 
 

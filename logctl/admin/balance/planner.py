@@ -157,7 +157,7 @@ def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str
         return "with replication factor 1, each partition stays on its preferred leader; add --balance replicas"
     if layout.goal.fill is not None:
         return (
-            "replicas move only to the broker that is being filled or undrained; "
+            "this command moves replicas only to the broker that you named; "
             "afterwards run `logctl reassign execute --balance replicas --leaders`"
         )
     if gaps.replicas > 1 and min(layout.room.values()) < max(one.size_bytes for one in partitions):

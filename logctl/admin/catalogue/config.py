@@ -189,9 +189,9 @@ def diff(
     from logctl.client.configs import describe_each
 
     named = _selected(**selection)
-    entities = named.found(session)
+    entities = named.found(session) if named.every is None else ()
     elsewhere = to_context is not None or to_bootstrap is not None
-    if named.every is not None or len(entities) > 2 or (len(entities) < 2 and not elsewhere):
+    if not (1 if elsewhere else 2) <= len(entities) <= 2:
         raise UsageError(
             "config diff compares two topics, brokers or groups, but "
             + (f"{len(entities)} were named" if len(entities) != 1 else "only one was named"),

@@ -215,7 +215,7 @@ def lag(
     time_lag: TimeLagLimit = None,
     fail_on: Annotated[
         FailOn | None,
-        Argument("Exit with code 1 if a group's lag is rated this severe or worse; 'any': if any group is listed."),
+        Argument("Exit with code 1 if a group's lag has at least this severity; with 'any', if any group is listed."),
     ] = None,
     time: Times = None,
     window: Span = None,

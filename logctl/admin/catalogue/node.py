@@ -278,7 +278,8 @@ def restart(
     before: Annotated[
         tuple[str, ...],
         Argument(
-            "Run this command over SSH on each machine before its node restarts; repeat the option for each argument.",
+            "Run this command over SSH on each machine before its node restarts. "
+            "Give the option once for each word of the command.",
             "TEXT",
         ),
     ] = (),
@@ -466,7 +467,7 @@ def renew_certificates(
         Argument("Folder with the cluster's CA (ca.pem and ca.key), if logctl has not stored the CA.", "DIR"),
     ] = None,
     no_restart: Annotated[
-        bool, Argument("Do not restart Apache Kafka nodes; they use the new certificate from their next start on.")
+        bool, Argument("Do not restart Apache Kafka nodes; each uses its new certificate after its next restart.")
     ] = False,
     blocking: Blocking = False,
     node_timeout: NodeTimeout = None,

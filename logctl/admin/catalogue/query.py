@@ -119,7 +119,7 @@ def restart(
     start: Annotated[
         Literal["earliest", "committed", "latest"],
         Argument(
-            "Where the query starts in its input streams: at the earliest, its last committed, or the latest offsets.",
+            "The offsets at which the query starts reading its input streams: earliest, last committed or latest.",
             option="--from",
             missing="no start position was given",
             missing_hint="add --from earliest, --from committed or --from latest",

@@ -57,7 +57,7 @@ def offsets(
         str | None,
         Argument(
             "The offset to look up: latest, earliest, max-timestamp, or a time as ISO 8601 or epoch milliseconds. "
-            "Default: max-timestamp; latest before Apache Kafka 3.0.",
+            "Default: max-timestamp, or latest on brokers older than Apache Kafka 3.0.",
             "TIME",
         ),
     ] = None,

@@ -13,6 +13,7 @@ ToDatetime = Annotated[
     str | None, Argument("Reset to the first record at or after this time, such as 2026-01-31T12:00:00 (UTC).", "TIME")
 ]
 ByDuration = Annotated[
-    str | None, Argument("Reset to the offsets of this long ago: a duration such as PT1H, P1D or 1h.", "PT1H")
+    str | None,
+    Argument("Reset to the offsets at the current time minus this duration, such as PT1H, P1D or 1h.", "PT1H"),
 ]
 FromFile = Annotated[str | None, Argument("Reset to the offsets in this CSV file; '-' reads stdin.", "FILE")]

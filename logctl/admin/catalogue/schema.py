@@ -113,7 +113,8 @@ def diff(
         return diff_view(session, versions_diff(session, subject, old, new), exit_code)
     if new is not None:
         raise UsageError(
-            "--file is compared with one version of the subject, but two were named", "leave out one version, or --file"
+            "--file is compared with one version of the subject, but two were named",
+            "name only one version, or omit --file to compare the two versions",
         )
     return diff_view(session, file_diff(session, subject, old, file, file_format, reference or {}), exit_code)
 
@@ -156,7 +157,10 @@ def check(
     from logctl.admin.schemas.reads import files_check_view, subject_check_view
 
     if (subject is None) == (not against):
-        raise UsageError("give either --subject or --against", "--against FILE compares files, without a registry")
+        raise UsageError(
+            "give either --subject or --against to select the earlier schemas for the compatibility check",
+            "--against FILE compares files, without a registry",
+        )
     if subject is None:
         return files_check_view(session, file, against, level or "BACKWARD", file_format, reference or {})
     return subject_check_view(session, file, subject, level, file_format, reference or {})
@@ -245,8 +249,8 @@ def compatibility(
     level: Annotated[
         Literal[_Level, "default"],
         Argument(
-            "The new compatibility level: BACKWARD, FORWARD or FULL, each also with the suffix _TRANSITIVE; NONE; or "
-            "`default` for the registry's level.",
+            "The new compatibility level: BACKWARD, BACKWARD_TRANSITIVE, FORWARD, FORWARD_TRANSITIVE, FULL, "
+            "FULL_TRANSITIVE, NONE, or `default` for the registry's level.",
             "COMPATIBILITY",
             missing="no compatibility level was named",
             missing_hint="to see the current levels, run `logctl schema settings`",

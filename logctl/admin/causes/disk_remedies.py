@@ -87,7 +87,7 @@ def _retention_remedy(evidence: Evidence, volume: FillingVolume) -> _Limit | Non
         if retention.local is not None:
             return _local_age_limit(topic, retention.local, idle_ms)
         settings = {"retention.ms": duration_setting(idle_ms)}
-        label = f"delete ALL records of {topic} ({size_text(sum(sizes))})"
+        label = f"delete ALL records of topic {topic} ({size_text(sum(sizes))})"
         return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), sum(sizes))
     return _size_limit(topic, volume, retention, level_bytes, _keeps_all(evidence, volume, retention))
 

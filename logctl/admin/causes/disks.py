@@ -89,7 +89,7 @@ def _hint(evidence: Evidence, volume: FillingVolume) -> str:
         return FREE_SPACE_HINT if _knows_deletions(volume) else wait + FREE_SPACE_HINT
     retention = evidence.retention.get(volume.topic)
     if retention is not None and not retention.deletes:
-        return f"{volume.topic} is compacted, so retention frees no space: compact the topic, or enlarge the volume"
+        return f"topic {volume.topic} is compacted, so retention frees no space: compact it, or enlarge the volume"
     if retention is not None and retention.local is not None:
         return _tiered_hint(volume.topic, retention.local, is_late=is_retention_late(evidence, volume))
     if retention is not None and is_retention_late(evidence, volume):
@@ -107,4 +107,4 @@ def _tiered_hint(topic: str, local: LocalRetention, *, is_late: bool) -> str:
             "the volume; a shorter total retention would delete all remote records before freeing any disk space"
         )
     first = "first slow down or stop the producers, then " if is_late else ""
-    return f"{topic} is tiered: {first}lower its local retention, which loses no records"
+    return f"topic {topic} uses tiered storage: {first}lower its local retention, which loses no records"

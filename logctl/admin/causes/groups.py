@@ -215,7 +215,8 @@ def _lost(backlog: Backlog) -> Cause | None:
         "critical" if backlog.members else "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} has lost records",
-        f"{counted(lost, 'record')} of {listed(numbers)} deleted before being read",
+        f"{counted(lost, 'record')} of {'topic' if len(numbers) == 1 else 'topics'} {listed(numbers)} "
+        "deleted before being read",
         hint="auto.offset.reset decides where the consumers resume; 'latest' also skips the remaining records",
         effects=_partition_effects(behind),
         remedies=[_reset("reset to the earliest offset", backlog, topics, to_earliest=True)],
@@ -248,8 +249,8 @@ def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
         "warning",
         f"group {backlog.group}",
         f"Group {backlog.group} is about to lose records",
-        f"retention ({limit}) may delete unread records of {topic} {when}",
-        hint=f"extend the retention of {topic}, then {'add' if backlog.members else 'start the'} consumers",
+        f"retention ({limit}) may delete unread records of topic {topic} {when}",
+        hint=f"extend the retention of topic {topic}, then {'add' if backlog.members else 'start the'} consumers",
         effects=_partition_effects([judged for judged in backlog.partitions if judged[0].topic == topic]),
         remedies=[change_remedy(f"extend the retention of {topic}", "config set", topic=[topic], settings=longer)],
     )

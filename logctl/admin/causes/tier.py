@@ -52,11 +52,11 @@ _TASKS: Final = {
     "read": _TierEvent("remote reads fail", "tier-failing", "Reads from remote storage fail", _CHECK_STORE),
     "local retention": _TierEvent("local retention fails", "tier-failing", "Local retention fails", _CHECK_STORE),
     "follower": _TierEvent(
-        "new replicas cannot start", "tier-failing", "New replicas of tiered topics fail", _CHECK_STORE
+        "new replicas cannot start", "tier-failing", "New tiered replicas cannot start", _CHECK_STORE
     ),
     "deletion": _TierEvent("deletions fail", "tier-failing", "Deletions in remote storage fail", _CHECK_STORE),
     "metadata": _TierEvent(
-        "the metadata of remote segments fails", "tier-failing", "Remote segment metadata fails",
+        "the metadata of remote segments fails", "tier-failing", "Remote log metadata has errors",
         f"check that {METADATA_TOPIC} has leaders, and that the brokers may read and write it",
     ),
     "other": _TierEvent("a task of tiered storage fails", "tier-failing", "Tiered storage fails", _CHECK_STORE),
@@ -72,7 +72,7 @@ _OTHER_URL: Final = _TierEvent(
     "restart the brokers with the same remote storage URL: a broker cannot read segments stored at another URL",
 )  # fmt: skip
 _FEW_REPLICAS: Final = _TierEvent(
-    "too few replicas", "tier-misconfigured", "Tier metadata has too few replicas",
+    "too few replicas", "tier-misconfigured", "Remote log metadata needs replicas",
     f"add replicas: without {METADATA_TOPIC}, no broker finds the remote segments",
 )  # fmt: skip
 _EVENTS: Final = (*_TASKS.values(), _STALLED, _BEHIND, _NO_STORE, _OTHER_URL, _FEW_REPLICAS)

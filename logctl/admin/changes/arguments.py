@@ -206,8 +206,7 @@ def named_values(texts: Sequence[str], option: str = "", form: str = "NAME=VALUE
                 is_config_set = form == "SETTING=VALUE" and not option
                 hint = "to restore a setting's default, run `logctl config unset`" if is_config_set else ""
                 raise UsageError(f"{lead}{text}: a setting has the form name=value", hint)
-            noun = form.partition("=")[0].lower()
-            raise UsageError(f"{lead}{text}: a {noun} has the form {form.lower()}")
+            raise UsageError(f"{lead}{text}: a valid argument has the form {form.lower()}")
         if name in found:
             raise UsageError(f"{lead}{name} is given twice")
         found[name] = value.strip()

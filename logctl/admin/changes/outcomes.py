@@ -33,7 +33,7 @@ _REMOVED: Final = {
     "acl": "removed the ACL: {name}",
     "token": "expired delegation token {name}",
     "member": "removed member {name}",
-    "open-transaction": "aborted the transaction {name}",
+    "open-transaction": "aborted the open transaction {name} (topic-partition@start offset)",
 }
 
 
@@ -69,12 +69,12 @@ def _throttles_removed(name: str, seen: Mapping[str, Any]) -> str:
 
 def _renewed(name: str, seen: Mapping[str, Any]) -> str:
     effect = ", and each listener presents it" if seen["presented"] else " in its keystore"
-    return f"{name.partition('@')[0]} has a new certificate{effect}"
+    return f"the node on {name.partition('@')[0]} has a new certificate{effect}"
 
 
 def _program(name: str, seen: Mapping[str, Any]) -> str:
     home = f" in {seen['kafka_home']}" if seen.get("kafka_home") else ""
-    return f"{name} now runs the engine {seen['engine']}{home} from executable {seen['executable']}"
+    return f"the node on {name} now runs the engine {seen['engine']}{home} from executable {seen['executable']}"
 
 
 def _token(name: str, seen: Mapping[str, Any]) -> str:
@@ -84,7 +84,7 @@ def _token(name: str, seen: Mapping[str, Any]) -> str:
 _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "partition": _elected,
     "node": _set_aside,
-    "security": lambda name, seen: f"security stage {seen['stage']} is saved for the nodes in {name}",
+    "security": lambda name, seen: f"security stage {seen['stage']} is saved for the nodes in folder {name}",
     "token": _token,
     "token-file": lambda name, seen: f"{_token(name, seen)}; the token's client properties are in {name}",
     "process": lambda name, seen: f"node {name.partition('@')[0]} is running",

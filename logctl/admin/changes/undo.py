@@ -114,7 +114,8 @@ def _no_way_back(step: Step, gone: set[int]) -> str:
     if step.undo is None:
         return "the step is irreversible"
     if missing := sorted(gone & _nodes_needed(step.undo)):
-        return f"node {', '.join(map(str, missing))} has left the cluster"
+        ids = ", ".join(map(str, missing))
+        return f"node {ids} has left the cluster" if len(missing) == 1 else f"nodes {ids} have left the cluster"
     is_lost = secrets_missing(concealed(step.undo.arguments))
     return "the previous value is a secret, which is not kept in the audit journal" if is_lost else ""
 

@@ -81,7 +81,7 @@ def store_level(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, Sta
         seen = _state(read_loggers(api), name)
         if seen == {"level": level, "levels_below": []}:
             others = "; the other workers keep their level" if is_local else "; the other workers get the same level"
-            return f"logger {name} is now at {level} on the worker at {api.service.url}{others}", seen
+            return f"logger {name} is now at level {level} on the worker at {api.service.url}{others}", seen
         backoff.pause(api.deadline)
     message = f"the Connect worker did not report level {level} for logger {name} {api.deadline.limit}"
     raise DeadlineExceeded(message, "check with `logctl connector loggers`")

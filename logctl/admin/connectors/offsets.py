@@ -164,7 +164,7 @@ def _differing(wanted: Offsets, seen: Offsets) -> dict[str, str | None]:
 
 def store_offsets(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, State]:
     if _has_secret(arguments["offsets"]):
-        raise UsageError(f"an offset of connector {arguments['name']} has the placeholder {HIDDEN} for a secret")
+        raise UsageError(f"an offset of connector {arguments['name']} has the placeholder {HIDDEN} instead of a secret")
     check_offsets(api, arguments["name"], arguments["offsets"])
     return _changed(api, arguments["name"], arguments["offsets"], "set")
 

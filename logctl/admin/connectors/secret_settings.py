@@ -63,7 +63,9 @@ def with_secrets(
         except UsageError as error:
             if warnings is None:
                 raise UsageError(f"{definition.where}: {error.message}", error.hint) from None
-            warnings.append(f"{definition.where}: {key} was not compared with its current value: {error.message}")
+            warnings.append(
+                f"{definition.where}: setting {key} was not compared with its current value: {error.message}"
+            )
             config[key] = (present or {}).get(key, config[key])
         session.deadline.renew()
     return config

@@ -90,13 +90,13 @@ def _module_in_file(values: MergedProperties) -> jaas.Jaas:
 def _password(given: LoginProperties) -> SaslLogin:
     user, password = given.text("sasl.username", "username"), given.secret("sasl.password", "password")
     if not user:
-        raise UsageError(f"{given.mechanism} needs a user name", f"set sasl.username, or {_JAAS}")
+        raise UsageError(f"SASL mechanism {given.mechanism} needs a user name", f"set sasl.username, or {_JAAS}")
     if password is None:
         try:
             password = Secret(given.ask(f"password of {user}"))
         except UsageError as error:
             hint = f"set sasl.password to {WAYS}"
-            raise UsageError(f"no password was given for {user}: {error.message}", hint) from None
+            raise UsageError(f"no password was given for user {user}: {error.message}", hint) from None
     return Login(given.mechanism, user, password, is_token=given.options.get("tokenauth", "").lower() == "true")
 
 

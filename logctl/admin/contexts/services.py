@@ -189,8 +189,8 @@ def _client(kind: ServiceKind, settings: ServiceSettings, cluster: Cluster) -> J
     hint = f"{'check' if login else 'set'} {kind.prefix}{LOGIN} (user:password) {where}"
     if settings.withheld and not login:
         hint = (
-            f"the login from {settings.withheld} was not sent, because the URL is not in the {kind.prefix}url set "
-            f"there; {hint}"
+            f"the login from {settings.withheld} was not sent, because the URL is not in the {kind.prefix}url of "
+            f"the same context or file; {hint}"
         )
     headers = basic_authorization(login.reveal()) if login else {}
     trust_hint = f"set {kind.prefix}ssl.ca.location to the certificate of the issuing CA, {where.replace(',', '')}"

@@ -96,7 +96,7 @@ def _outcomes(name: str, wanted: Offsets, committed: Offsets) -> ExplainedOutcom
     if passed := [key(at) for at in wanted if at not in committed]:
         others = "; the offsets of the other partitions were set" if committed else ""
         outcomes.sentences[resource] = (
-            f"{', '.join(passed)} not reset: the consumers of group {name} have already passed or reached the "
-            f"requested offset{others}"
+            f"the committed offset was not reset in {', '.join(passed)}: the consumers of group {name} have already "
+            f"passed or reached the requested offset{others}"
         )
     return outcomes

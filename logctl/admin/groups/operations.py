@@ -200,7 +200,8 @@ class DeleteOffsets(NamedTuple):
         if read:
             reader = state["reads"][key(read[0])]
             raise OperationFailed(
-                f"group {self.group} reads {key(read[0])} ({reader}): the partition's offset cannot be deleted",
+                f"group {self.group} reads partition {key(read[0])} ({reader}), so the partition's committed offset "
+                "cannot be deleted",
                 "stop the group's consumers, then repeat the command",
             )
         notes = tuple(self._absent(current))
@@ -239,7 +240,7 @@ class DeleteOffsets(NamedTuple):
                 yield or_near(f"group {self.group} has no committed offset in topic {topic}", [topic], topics)
             for number in numbers or ():
                 if (topic, number) not in current:
-                    yield f"group {self.group} has no committed offset in {topic}-{number}"
+                    yield f"group {self.group} has no committed offset in partition {topic}-{number}"
 
     def _check_whole_topics(self, current: Mapping[TopicPartition, int], gone: Sequence[TopicPartition]) -> None:
         for topic in {at[0] for at in gone}:

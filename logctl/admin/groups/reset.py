@@ -154,7 +154,9 @@ class ResetGroups(NamedTuple):
         doubts: list[str] = []
         for at in self._places(name, state, current):
             if at not in self.held:
-                doubts.append(f"{key(at)} no longer exists: the committed offset of group {name} is not changed")
+                doubts.append(
+                    f"partition {key(at)} no longer exists: the committed offset of group {name} is not changed"
+                )
                 continue
             asked = self._asked(name, at, current)
             offsets[at] = self._within(at, asked, doubts)
@@ -191,17 +193,17 @@ class ResetGroups(NamedTuple):
                 return self.filed[name][at]
             case ResetTo.SHIFT:
                 if at not in current:
-                    sentence = f"group {name} has no committed offset in {key(at)} to shift from"
+                    sentence = f"group {name} has no committed offset in partition {key(at)} to shift from"
                     raise OperationFailed(sentence, "use --to-earliest or --to-latest")
                 return current[at] + value
 
     def _within(self, at: TopicPartition, offset: int, doubts: list[str]) -> int:
         held = self.held[at]
         if offset < held.first:
-            doubts.append(f"{key(at)} begins at offset {held.first}: using {held.first} instead of {offset}")
+            doubts.append(f"partition {key(at)} begins at offset {held.first}: using {held.first} instead of {offset}")
             return held.first
         if offset > held.end:
-            doubts.append(f"{key(at)} ends at offset {held.end}: using {held.end} instead of {offset}")
+            doubts.append(f"partition {key(at)} ends at offset {held.end}: using {held.end} instead of {offset}")
             return held.end
         return offset
 

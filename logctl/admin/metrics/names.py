@@ -32,8 +32,8 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "kafka_consumergroup_current_offset": (_GROUP_PARTITION, "The group's committed offset in the partition."),
     "kafka_consumergroup_current_offset_sum": (_GROUP_TOPIC, "Sum of the group's committed offsets in the topic."),
     "kafka_consumergroup_lag": (_GROUP_PARTITION, "High watermark minus the group's committed offset."),
-    "kafka_consumergroup_lag_sum": (_GROUP_TOPIC, "Sum of the lag of the partitions with a committed offset."),
-    "logctl_consumergroup_held_back_records": (_GROUP_TOPIC, "Unread records beyond the last stable offset."),
+    "kafka_consumergroup_lag_sum": (_GROUP_TOPIC, "The group's lag in the topic's partitions with a committed offset."),
+    "logctl_consumergroup_held_back_records": (_GROUP_TOPIC, "Unread records held back by open transactions."),
     "logctl_consumergroup_lag_seconds": (_GROUP_PARTITION, "Age of the oldest unread record; 0 without lag."),
     "logctl_consumergroup_max_lag_seconds": (_GROUP, "Age of the group's oldest unread record in any partition."),
     "logctl_consumergroup_partitions_without_timestamp": (

@@ -69,7 +69,7 @@ def _stopping(
             deadline.renew()
             writer.write_phase(MirrorPhase(), deadline)
             _unstopped_control(target, name, deadline)
-            hint = f"the mirror is active again, but `logctl mirror run` may have exited: restart it; {refused.hint}"
+            hint = f"the mirror is active again: restart `logctl mirror run` if it has exited; {refused.hint}"
             raise FailoverRefused(refused.message, hint) from None
         except LogctlError as error:
             error.hint = "; ".join(filter(None, (error.hint, f"the mirror has stopped copying: {_REPEAT}")))

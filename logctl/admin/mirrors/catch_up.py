@@ -85,7 +85,7 @@ class CatchUp:
             yield Progressed("partition", state.current_partitions, state.partitions)
             deadline.pause(_POLL_S if state.pending else min(_POLL_S, quiet.left_s))
             if deadline.cancelled:
-                raise Cancelled("cancelled: the mirror has not been stopped")
+                raise Cancelled("the failover was cancelled: the mirror has not been stopped")
 
     def check(self, deadline: Deadline, *, is_fenced: bool = False) -> CatchUpState:
         """Raises FailoverRefused where waiting does not help, and the errors of both clusters."""
@@ -111,7 +111,8 @@ class CatchUp:
         }
         pending, hint = self._check_copies(positions, logs.bounds, deadline), FOLLOW_HINT
         if not pending and (behind := first_with_records(self._source, spans, deadline)):
-            pending, hint = f"{partition_label(behind)} has records that are not copied", "see `logctl mirror status`"
+            pending = f"partition {partition_label(behind)} has records that are not copied to the target"
+            hint = "see `logctl mirror status`"
         deleted = sorted(logs.deleted)
         warnings = [f"topic {one} was deleted on the source; its copy may be incomplete" for one in deleted]
         has_records = not pending
@@ -122,7 +123,7 @@ class CatchUp:
             reason = pending if is_fenced else f"{pending}, and no instance of the mirror runs"
             raise self.refusal(reason, "start `logctl mirror run`" + ("" if has_records else f"; {_WITHOUT_SOURCE}"))
         if unstable := next((one for one, bounds in logs.bounds.items() if bounds.stable < bounds.end), None):
-            pending = f"a transaction is open in {partition_label(unstable)} on the source"
+            pending = f"a transaction is open in partition {partition_label(unstable)} on the source"
             hint = "end the transaction; `logctl txn producers --open` on the source shows its producer"
         elif not pending and (groups := groups_in_transactions(self._source, mirror.definition, logs.bounds, deadline)):
             pending = f"an open transaction on the source has pending offsets of {named_groups(groups)}"
@@ -151,8 +152,8 @@ class CatchUp:
     def _refuse_other_history(self, positions: Positions, deadline: Deadline) -> None:
         if replaced := self._history.replaced(positions, deadline):
             raise self.refusal(
-                f"{partition_label(min(replaced))} on the source no longer holds the records that the mirror read "
-                "there, as after a restore from a backup",
+                f"partition {partition_label(min(replaced))} on the source no longer holds the records that the "
+                "mirror read there, for example after a restore from a backup",
                 "start `logctl mirror run`; `logctl mirror status` then shows how to recover",
             )
 
@@ -168,7 +169,8 @@ class CatchUp:
         }
         if grown := first_with_records(self._source, spans, deadline):
             raise self.refusal(
-                f"{partition_label(grown)} still receives records on the source", "stop the source's producers first"
+                f"partition {partition_label(grown)} still receives records on the source",
+                "stop the source's producers first",
             )
 
     def _check_schemas(self, topics: set[str], deadline: Deadline) -> str:
@@ -200,7 +202,7 @@ class CatchUp:
             if position is not None and position.target_offset:
                 if copy is None or copy.topic_id != position.target_topic_id or copy.end < position.target_offset:
                     hint = "start `logctl mirror run`; `logctl mirror status` then shows how to recover"
-                    raise self.refusal(f"the target has lost records that were copied to {label}", hint)
+                    raise self.refusal(f"the target has lost records that were copied to partition {label}", hint)
             elif copy is None:
-                pending = pending or f"{label} does not exist on the target"
+                pending = pending or f"partition {label} does not exist on the target"
         return pending

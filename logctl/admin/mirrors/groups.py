@@ -102,16 +102,17 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
     def labels(partitions: Iterable[GroupTranslation]) -> str:
         return listed(partition_label(one.target_partition) for one in partitions)
 
+    not_copied = f"the offsets of group {group} are not copied"
     if any(one.verdict is GroupVerdict.ACTIVE_ON_TARGET for one in translations):
-        return [f"group {group} is not moved: it has members on the target"]
+        return [f"{not_copied}: the group has members on the target"]
     foreign = labels(one for one in translations if one.verdict is GroupVerdict.FOREIGN_OFFSET)
     missing = labels(one for one in translations if one.verdict is GroupVerdict.NOT_TRANSLATED)
     early = labels(one for one in translations if one.outcome is GroupVerdict.INEXACT)
     is_active = any(one.is_active_on_source for one in translations)
     sentences = [
         f"group {group} has members on the source, so it may read records on both clusters" if is_active else "",
-        foreign and f"group {group} is not moved in {foreign}: the target has offsets that the mirror did not write",
-        missing and f"group {group} is not moved in {missing}: its offsets there cannot be translated",
+        foreign and f"{not_copied} for {foreign}: the target has committed offsets that the mirror did not write",
+        missing and f"{not_copied} for {missing}: they cannot be translated to target offsets",
         early and f"group {group} may repeat or miss records in {early}: its offsets are too old to translate exactly",
     ]
     return [sentence for sentence in sentences if sentence]

@@ -86,8 +86,9 @@ class ListedMirrorGroup(TypedDict):
     target_state: str | None
     verdict: Annotated[
         str,
-        "status of the group's offset on the target: in_sync, inexact, move (still to be committed), active_on_target "
-        "(the group has members there), foreign_offset (not written by the mirror) or not_translated",
+        "status of the group's offset on the target: in_sync, inexact (the group may read records again), move (still "
+        "to be committed), active_on_target (the group has members there), foreign_offset (not written by the mirror) "
+        "or not_translated (the source offset has no equivalent on the target)",
     ]
 
 

@@ -147,7 +147,7 @@ def source_fault(partition: TopicPartition, position: CopyPosition | None, bound
         cause, problem = StopCause.SOURCE_RECREATED, f"topic {partition[0]} was deleted and created again on the source"
     elif offset > bounds.end:
         cause = StopCause.SOURCE_TRUNCATED
-        problem = f"{label} ends at offset {bounds.end} on the source, but was copied up to offset {offset}"
+        problem = f"partition {label} ends at offset {bounds.end} on the source, but was copied up to offset {offset}"
     elif offset < bounds.first:
         cause = StopCause.RECORDS_EXPIRED
         problem = f"the source deleted offsets {offset} to {bounds.first - 1} of {label} before they were copied"

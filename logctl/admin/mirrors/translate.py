@@ -50,7 +50,8 @@ def _translated(
         problem = "the mirror has not started copying this partition"
         problem = or_near(problem, [topic], {name for name, _ in positions})
     elif translation.accuracy is Accuracy.AHEAD:
-        problem = f"not copied yet: the mirror has only reached source offset {positions[partition].source_offset}"
+        reached = positions[partition].source_offset
+        problem = f"the record at this offset is not copied yet: the mirror has only reached source offset {reached}"
     elif translation.accuracy is Accuracy.BEFORE_MAP and mirror.definition.reverses:
         earlier = mirror.definition.reverses
         problem = f"the offset is before this mirror's start offset, which is where mirror {earlier} ended"

@@ -15,7 +15,10 @@ CopyVerdict = Literal["differs", "unknown", "incomplete", "partly-compared", "eq
 
 class ListedDifference(TypedDict):
     kind: Annotated[
-        str, "kind of difference: missing, extra, doubled, changed, reordered, offset_map, key_missing or key_extra"
+        str,
+        "how the target differs from the source: a record is missing, extra, doubled, changed or reordered; offset_map "
+        "(an offset translation is wrong); in a compacted topic, key_missing (the target lacks a key's newest record) "
+        "or key_extra (a key remains only on the target)",
     ]
     partition: int
     source_offset: Annotated[int, "the source offset at which source and target first differ"]

@@ -118,7 +118,7 @@ ALERTS: Final = (
     AlertRule(
         "TierUploadStalled", "warning", _LONG, "logctl_tier_backlog_bytes{@node}",
         "> 0 unless increase(logctl_tier_uploaded_segments_total{@node}[@window]) > 0",
-        "Node " + _NODE + " uploads no segments to tiered storage, and {{ $value | humanize1024 }}B are waiting",
+        "Node " + _NODE + " has {{ $value | humanize1024 }}B of segments to upload to tiered storage, but uploads none",
         "logctl tier status CLUSTER",
     ),
     # The unread records of an abandoned group age for ever, so a group without members counts only while its lag grows.

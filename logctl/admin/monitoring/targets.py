@@ -90,7 +90,7 @@ def _cluster_label(name: str | None, folder: Path | None) -> str:
         raise UsageError("the given metrics endpoints need a cluster name", "add --cluster NAME")
     label = folder.name if name is None and folder else name or ""
     if not _CLUSTER_NAME.fullmatch(label):
-        hint = "give --cluster with at most 63 letters, digits, '.', '_' and '-', beginning with a letter or a digit"
+        hint = "give --cluster a name of at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit"
         raise UsageError(f"{label!r} cannot be the name of a cluster", hint)
     return label
 

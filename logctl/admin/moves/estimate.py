@@ -91,7 +91,7 @@ class CopyHistory:
             return "all records are copied, but the new replicas have not joined the ISR"
         if self._looks[-1].copied_bytes <= old.copied_bytes:
             return f"no data was copied for {STUCK_AFTER_S:g} s"
-        return "records are written faster than they are copied"
+        return "records are written faster than they are copied to the new replicas"
 
 
 def _remainder(sizes: _Sizes) -> int:

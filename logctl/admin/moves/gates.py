@@ -61,7 +61,7 @@ def rack_gates(
     if 0 < len(without) < len(racks):
         yield ClosedGate("racks", f"only some brokers have a rack; brokers without broker.rack: {listed(without)}")
     if fewer := [move for move in moves if spread(move.after) < min(spread(move.before), len(move.after))]:
-        yield ClosedGate("racks", f"partitions would be in fewer racks than now: {_names(fewer)}")
+        yield ClosedGate("racks", f"the replicas of these partitions would be in fewer racks than now: {_names(fewer)}")
     elif len(without) < len(racks) and (doubtful := [move for move in moves if may_lose_rack(move)]):
         yield ClosedGate(
             "racks",

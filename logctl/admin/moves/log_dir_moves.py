@@ -56,7 +56,7 @@ class MoveBetweenLogDirs(NamedTuple):
         if bool(self.places) != bool(self.to):
             raise UsageError(
                 "the partitions to move and their target log directory (--to) must be given together",
-                "omit both partitions and --to to balance the log directories by size",
+                "to balance the log directories by size, give neither partitions nor --to",
             )
 
     def wants(self) -> Wants:

@@ -144,7 +144,8 @@ class ListedThrottle(TypedDict):
     ]
     left_over: Annotated[
         bool,
-        "whether the throttle is not needed: its reassignment has ended, or is unknown and no partition is moving",
+        "whether the throttle is no longer needed: the reassignment that set it has ended, or no known reassignment "
+        "set it and no partition is moving",
     ]
 
 

@@ -81,7 +81,7 @@ def _totals(plan: Mapping[str, Any]) -> list[str]:
     if not plan["partitions"]:
         return [f"{plan['name']}: nothing to move", *risks]
     least = "" if plan["least_bytes"] is None else f"; no plan can copy less than {size_text(plan['least_bytes'])}"
-    work = f"{plan['waves']} batch{'es' * (plan['waves'] != 1)}, {counted(plan['leader_changes'], 'leader change')}"
+    work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
     if plan["duration_ms"]:
         work += f", about {duration_text(plan['duration_ms'])} at {rate_text(plan['throttle_bytes_per_second'])}"
     copied = f"copies {size_text(plan['copied_bytes'])}{least}"

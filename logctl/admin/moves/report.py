@@ -128,7 +128,7 @@ def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str
     if planned is not None and not planned.reached:
         risks.append(
             "no assignment was found that balances every broker within --tolerance, given the partition sizes, racks, "
-            "free disk space and topics that must stay even or must not move"
+            "free disk space and topics that must stay evenly spread or must not move"
         )
     if unsized := [place_text(place) for place in copying if place not in schedule.facts.sizes]:
         risks.append(f"partitions without a reported size are counted as empty: {listed(unsized)}")

@@ -265,7 +265,7 @@ def _voters(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
         sentence = f"{counted(count, 'voter')} in the metadata quorum: one failed voter stops all metadata changes"
         yield _Finding(Severity.WARNING, _CLUSTER, sentence, _more_voters(view, quorum))
     elif count and count % 2 == 0:
-        may_fail = f"it tolerates {counted(count // 2 - 1, 'failed voter')}, as would {counted(count - 1, 'voter')}"
+        may_fail = f"it tolerates {counted(count // 2 - 1, 'failed voter')}, the same as a quorum of {count - 1}"
         sentence = f"{count} voters in the metadata quorum: {may_fail}"
         yield _Finding(Severity.INFO, _CLUSTER, sentence, _more_voters(view, quorum))
 

@@ -70,7 +70,7 @@ class SwitchLocalNodes(NamedTuple):
         if len(local_nodes.nodes_in(folder)) < 2:
             flag = local_nodes.data_flag(folder)
             raise UsageError(
-                "a single-node cluster cannot change its engine while it serves clients",
+                "a single-node cluster must be stopped to switch its engine",
                 f"run `logctl down{flag}`, then `logctl up --engine {self.engine}{flag}`",
             )
         mode = start_options.load(folder).settings.get("ssl.mode", "require")

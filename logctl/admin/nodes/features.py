@@ -267,7 +267,7 @@ def _check_range(name: str, state: Mapping[str, Any], level: int) -> None:
             else f"the brokers support levels {lowest} to {highest}"
         )
         raise OperationFailed(
-            f"{name} cannot be set to level {level}: {can}",
+            f"feature {name} cannot be set to level {level}: {can}",
             "choose a supported feature level, or upgrade the brokers first",
         )
 

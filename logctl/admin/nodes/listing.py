@@ -158,12 +158,12 @@ def _headline(item: Mapping[str, Any]) -> str:
         address_text(item) or "no address",
         *([f"rack {item['rack']}"] if item["rack"] else []),
         *(["fenced"] if item["fenced"] else []),
-        f"leads {count_text(item['leaders'])} of {count_text(item['replicas'])} replicas",
+        f"leads {count_text(item['leaders'])} of its {count_text(item['replicas'])} partitions",
     ]
     if item["quorum_lag_records"] is not None:
         late = duration_text(item["quorum_lag_ms"])
         records = count_text(item["quorum_lag_records"])
-        parts.append(f"metadata log {records} records and {late} behind the quorum leader")
+        parts.append(f"metadata log is {records} records and {late} behind the quorum leader")
     return neutral(", ".join(parts)) + "\n" + neutral_text(_features(item, "\n"))
 
 

@@ -80,7 +80,7 @@ def describe_quorum(cluster: Cluster, deadline: Deadline) -> Quorum:
         code = next((code for code in _codes(response) if code), errors.NONE)
         if code == errors.NONE:
             return quorum_from(response)
-        hint = "a majority of the controllers must be running" if code in _WITHOUT_LEADER else ""
+        hint = "check that a majority of the controllers is running" if code in _WITHOUT_LEADER else ""
         refused = refusal("cannot describe the metadata quorum", code, _message(response), hint)
         if code not in _WITHOUT_LEADER or deadline.expired:
             raise refused

@@ -99,7 +99,7 @@ def blocked_by(
     if offline:
         effects.append(f"{_partitions_text(offline)} cannot be read or written")
     if unwritable:
-        effects.append(f"{_partitions_text(unwritable)} refuse writes with acks=all")
+        effects.append(f"{_partitions_text(unwritable)} will refuse writes with acks=all")
     if unknown:
         reason = "this user cannot read the topics' min.insync.replicas"
         effects.append(f"{_partitions_text(unknown)} may refuse writes ({reason})")
@@ -107,7 +107,8 @@ def blocked_by(
 
 
 def _partitions_text(found: Counter[str]) -> str:
-    return f"{counted(found.total(), 'partition')} of {listed(sorted(found), 5)}"
+    noun = "topic" if len(found) == 1 else "topics"
+    return f"{counted(found.total(), 'partition')} of {noun} {listed(sorted(found), 5)}"
 
 
 def _unchecked(hidden_count: int | None) -> list[str]:

@@ -23,7 +23,7 @@ def unserved_uses(cluster: Cluster, blocking: bool, deadline: Deadline) -> tuple
     if uses and not blocking:
         raise Declined(
             "; ".join(uses),
-            "stop those clients first, or add --blocking to accept the effects",
+            "stop the groups' members first, or add --blocking to accept that they stop working",
         )
-    unread = [f"share and streams groups of {source} could not be listed" for source in found.failures]
+    unread = [f"the share groups and streams groups on {source} could not be listed" for source in found.failures]
     return *uses, *unread

@@ -26,7 +26,8 @@ def voter_to_add(node: int | None, listeners: Sequence[str], config: str | None,
         raise UsageError(f"{config} configures node {settings.node_id}, not node {node}")
     node_id = settings.node_id if node is None else node
     if node_id is None:
-        raise UsageError("no node was named", "give the node's id, or its server.properties with --config")
+        hint = "give the node's id, or give --config with the node's server.properties"
+        raise UsageError("no node was named as the new voter", hint)
     return AddVoter(node_id, tuple(listeners or settings.listeners), directory_id or settings.directory_id)
 
 
@@ -37,7 +38,7 @@ def read_settings(config: str) -> VoterSettings:
     pairs = {pair.name: pair.value for pair in read(config)}
     node_id = pairs.get("node.id", "")
     if not node_id.isdecimal():
-        raise UsageError(f"{config} has no node.id", "name the server.properties of the node")
+        raise UsageError(f"the file {config} has no node.id", "give --config with the node's server.properties")
     names = _items(pairs.get("controller.listener.names", ""))
     for setting in ("advertised.listeners", "listeners"):
         found = tuple(one for one in _items(pairs.get(setting, "")) if one.partition("://")[0] in names)

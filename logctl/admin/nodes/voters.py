@@ -231,7 +231,7 @@ def tolerance(voters: int) -> tuple[str, ...]:
     """What an unusual number of voters means."""
     may_fail = (voters - 1) // 2
     if voters == 1:
-        return ("one voter is left: while that voter is down, the cluster's metadata cannot change",)
+        return ("the metadata quorum will have one voter: while that voter is down, metadata cannot change",)
     if voters % 2 == 0:
         tolerated = "no voter" if may_fail == 0 else counted(may_fail, "voter")
         needs = f"the metadata quorum needs {voters // 2 + 1} of {voters} voters"

@@ -84,7 +84,7 @@ class PlaybookField:
             field = PlaybookField(key, self.source)
             name = field.text()
             if name in found:
-                field.refuse(f"{name} is given twice")
+                field.refuse(f"the key {name} is given twice")
             if known and name not in known:
                 near = get_close_matches(name, known, 1)
                 field.refuse(f"there is no field {name!r} in {what}", _suggested(near, known))
@@ -136,7 +136,7 @@ class PlaybookField:
     @property
     def _shown(self) -> str:
         if self.node.id != "scalar":
-            return "a table" if self.node.id == "mapping" else "a list"
+            return "a mapping" if self.node.id == "mapping" else "a list"
         text = self.node.value
         return "nothing" if not text else repr(text if len(text) <= 40 else f"{text[:37]}...")
 

@@ -330,7 +330,7 @@ def _as_forecast(planned: PlannedStep, plan: Plan) -> PlannedStep:
 def _with_retries(planned: PlannedStep, step: PlaybookStep) -> PlannedStep:
     if not step.retries or planned.state == NOTHING:
         return planned
-    attempts = f"up to {step.retries + 1} attempts, {step.retry_delay_s:g} s apart"
+    attempts = f"the step makes up to {step.retries + 1} attempts, {step.retry_delay_s:g} s apart"
     return planned._replace(sentences=(*planned.sentences, attempts))
 
 

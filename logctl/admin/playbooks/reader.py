@@ -199,12 +199,12 @@ class _Reader:
             with self._collecting():
                 argument = _argument(change, name, field)
                 if argument.name in arguments:
-                    field.refuse(f"{argument.name} is given twice")
+                    field.refuse(f"the argument {argument.name} is given twice")
                 arguments[argument.name] = _argument_value(argument, field, scope)
         for one in change.fields:
             if one.required and one.name not in arguments and len(arguments) == len(table):
                 given.refuse(
-                    f"{change.name} needs the argument {one.name}: {one.about.help}",
+                    f"`{change.name}` needs the argument {one.name}: {one.about.help}",
                     f"see `logctl {change.name} --help`",
                 )
         return ChangeAct(noun, change.verb, arguments)

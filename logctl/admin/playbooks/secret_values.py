@@ -35,9 +35,9 @@ def evaluate(
         secret = sorted(name for name, value in read.items() if any(secrets_in(value)))
         if not secret:
             raise
-    hint = "the error is hidden because it could contain the secret; to see the error, use a parameter of type text"
+    hint = "the error is hidden because it could contain the secret; to see it, test with a dummy text parameter"
     raise OperationFailed(
-        f"an expression that reads the secret {', '.join(secret)} failed or gave an invalid value", hint
+        f"an expression that reads a secret ({', '.join(secret)}) failed or gave an invalid value", hint
     )
 
 

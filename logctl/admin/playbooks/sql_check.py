@@ -80,7 +80,7 @@ def _literal(value: Any) -> str:
         return "'" + value.replace("'", "''") + "'"
     if isinstance(value, list | tuple):
         return f"[{', '.join(map(_literal, value))}]"
-    raise OperationFailed(f"{value!r} cannot be written as a SQL literal", "use a text, number, boolean or list")
+    raise OperationFailed(f"{value!r} cannot be written as a SQL literal", "use a string, number, boolean or list")
 
 
 def question_rows(session: Session, text: str) -> list[dict[str, Any]]:

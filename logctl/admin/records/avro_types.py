@@ -61,7 +61,7 @@ class AvroReader(_Walk):
 
     def take(self, size: int) -> bytes:
         if not 0 <= size <= len(self.data) - self.position:
-            raise DataMisfit("an encoded length is negative" if size < 0 else "the data ends too early")
+            raise DataMisfit("the data has a negative length prefix" if size < 0 else "the data ends too early")
         self.position += size
         return self.data[self.position - size : self.position]
 
@@ -139,7 +139,7 @@ class BooleanType(TypeCodec):
     def read(self, reader: AvroReader) -> bool:
         byte = reader.take(1)[0]
         if byte > 1:
-            raise DataMisfit("a boolean is neither 0 nor 1")
+            raise DataMisfit("the byte of an Avro boolean is neither 0 nor 1")
         return bool(byte)
 
     def write(self, writer: AvroWriter, value: Any) -> None:
@@ -159,7 +159,7 @@ class IntegerType(TypeCodec):
     def read(self, reader: AvroReader) -> int:
         number = reader.long()
         if self._bits == 32 and not -(1 << 31) <= number < 1 << 31:
-            raise DataMisfit("an int has more than 32 bits")
+            raise DataMisfit("the value is too large for an Avro int (32 bits)")
         return number
 
     def write(self, writer: AvroWriter, value: Any) -> None:
@@ -250,13 +250,13 @@ class EnumType(TypeCodec):
     def read(self, reader: AvroReader) -> str:
         index = reader.long()
         if not 0 <= index < len(self._symbols):
-            raise DataMisfit(f"the enum {self.name} has no symbol number {index}")
+            raise DataMisfit(f"the data selects symbol number {index}, which the enum {self.name} does not have")
         reader.spend(0, len(self._symbols[index]))
         return self._symbols[index]
 
     def write(self, writer: AvroWriter, value: Any) -> None:
         if not isinstance(value, str):
-            raise expected(f"a symbol of {self.name} as a string", value)
+            raise expected(f"a symbol of the enum {self.name} as a string", value)
         if value not in self._indexes:
             raise codec.unknown_name("symbol", value, self._symbols)
         writer.data += zigzag(self._indexes[value])
@@ -355,7 +355,7 @@ class RecordType(TypeCodec):
 
     def write(self, writer: AvroWriter, value: Any) -> None:
         if not isinstance(value, dict):
-            raise expected(f"an object with the fields of {self.name}", value)
+            raise expected(f"an object with the fields of the record type {self.name}", value)
         for name in value:
             if name not in self._fields:
                 raise codec.unknown_name("field", name, list(self._fields)).within(name)
@@ -388,7 +388,7 @@ class UnionType(TypeCodec):
     def read(self, reader: AvroReader) -> Any:
         index = reader.long()
         if not 0 <= index < len(self._branches):
-            raise DataMisfit(f"the union has no branch number {index}")
+            raise DataMisfit(f"the data selects branch number {index}, which the union does not have")
         branch = self._branches[index]
         value = branch.read(reader)
         if value is None or not reader.exact:

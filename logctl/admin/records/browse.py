@@ -233,7 +233,7 @@ def read_record(scan: TopicScan, partition: int, offset: int) -> BrowsedRecord:
             record = event.records[0]
             shown = record if scan.prepare is None else scan.prepare(record)
             return BrowsedRecord(partition, shown, _size_bytes(record), is_masked=shown != record)
-    raise OperationFailed(f"partition {partition} of {scan.topic} no longer has the record at offset {offset}")
+    raise OperationFailed(f"partition {partition} of topic {scan.topic} no longer has the record at offset {offset}")
 
 
 def read_again(scan: TopicScan, shown: BrowsedRecord) -> BrowsedRecord:
@@ -242,7 +242,8 @@ def read_again(scan: TopicScan, shown: BrowsedRecord) -> BrowsedRecord:
     is_same = hash(found.record) == shown.whole_hash if shown.is_cut else found.record == shown.record
     if not is_same or found.is_masked != shown.is_masked:
         raise OperationFailed(
-            f"{scan.topic}:{shown.partition}@{shown.record.offset} now has a different record than the one shown",
+            f"{scan.topic}-{shown.partition} now has a different record "
+            f"at offset {shown.record.offset} than the record shown",
             "the topic may have been truncated or created again; open the topic again",
         )
     return found

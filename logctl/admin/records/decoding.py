@@ -179,7 +179,7 @@ def _as_numbers(data: bytes) -> str:
     fitting = [(name, code) for name, code in _NUMBERS if struct.calcsize(code) == len(data)]
     found = [f"{name:6}  {struct.unpack(code, data)[0]}" for name, code in fitting]
     if not found:
-        raise ValueError(f"numbers have 1, 2, 4 or 8 bytes, but the data has {len(data):,}")
+        raise ValueError(f"binary numbers have 1, 2, 4 or 8 bytes, but the data has {len(data):,}")
     return "\n".join(found)
 
 

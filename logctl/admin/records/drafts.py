@@ -135,5 +135,5 @@ def _header(line: str) -> tuple[str, bytes | None]:
     label, equals, value = line.partition("=")
     name = label.removesuffix(_HEX_SUFFIX) if equals else label
     if not name:
-        raise UsageError("a header has no name", f"write {HEADER_FORMS}")
+        raise UsageError("a record header has no name", f"write {HEADER_FORMS}")
     return name, as_bytes(value, NULL if not equals else TEXT if name == label else HEX, f"header {name}")

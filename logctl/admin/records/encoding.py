@@ -56,7 +56,8 @@ def _message_named(schema: RegisteredCodec, name: str) -> str:
     resolve: Callable[[str], str] | None = getattr(schema.codec, "message_named", None)
     if resolve is None:
         raise UsageError(
-            f"a message name applies only to Protobuf, and the schema with the id {schema.id} is {schema.schema_type}"
+            "a message name applies only to Protobuf schemas, "
+            f"but the schema with the id {schema.id} has the type {schema.schema_type}"
         )
     try:
         return resolve(name)

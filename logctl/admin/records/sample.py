@@ -200,4 +200,4 @@ def _no_records(place: TopicPartition) -> OperationFailed:
 
 
 def _where(place: TopicPartition) -> str:
-    return f"partition {place[1]} of {place[0]}"
+    return f"partition {place[1]} of topic {place[0]}"

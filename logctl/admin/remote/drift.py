@@ -48,7 +48,8 @@ def drift_view(session: Session, names: Sequence[str]) -> View:
         raise next(iter(found.failures.values()))
     items = [item for name, machine in found.machines.items() for item in differences(hosts[name], machine)]
     checked = ", ".join(found.machines)
-    empty = f"{checked}: no difference from the inventory" if checked else "no machine of the inventory has a node_id"
+    matching = f"the node settings, systemd unit and log directories on {checked} match the inventory"
+    empty = matching if checked else "no machine of the inventory has a node_id"
     return DRIFT.view(items)._replace(errors=found.failures, empty=empty)
 
 

@@ -81,13 +81,14 @@ def wait_until_listening(
     while True:
         pid, listening = _probe(nodes, host, closed)
         if pid == "0" or pid != first_pid:
-            raise ServiceEnded(f"{host.name}: the process of {host.service} ended after its start", hint)
+            raise ServiceEnded(f"{host.name}: the process of systemd unit {host.service} ended after its start", hint)
         closed = [listener for listener in closed if listener[0] not in listening]
         if not closed and watch.expired:
             return skipped
         if deadline.expired:
             names = ", ".join(listener[0] for listener in closed)
-            raise OperationFailed(f"{host.name}: {host.service} runs, but listener {names} is not open yet", hint)
+            message = f"{host.name}: systemd unit {host.service} runs, but listener {names} is not open yet"
+            raise OperationFailed(message, hint)
         backoff.pause(deadline)
 
 

@@ -28,7 +28,7 @@ def verify_identity(nodes: RemoteNodes, host: RemoteHost, pid: str, cluster_id: 
     for line in last_event(nodes.run([host.name], command, sudo=host.sudo)).text.splitlines():
         name, _, value = line.partition("=")
         found.setdefault("cluster" if "cluster" in name else "node", value.strip())
-    hint = "correct host and node_id in the context's inventory"
+    hint = "correct the machine's `host` or `node_id` in the context's inventory"
     if cluster_id is not None and found.get("cluster", cluster_id) != cluster_id:
         raise Declined(f"{host.name} has a node of cluster {found['cluster']}, not of cluster {cluster_id}", hint)
     if found.get("node", str(host.node_id)) != str(host.node_id):

@@ -152,7 +152,7 @@ class InstallNodes(NamedTuple):
         for name in (*settings.edits, *unit.edits):
             if name in _NEED_A_STOP and seen["service"] == "active":
                 hint = f"stop the node first: `logctl node exec {host.name} --sudo -- systemctl stop {host.service}`"
-                raise OperationFailed(f"{name} cannot be changed while the node on {host.name} runs", hint)
+                raise OperationFailed(f"`{name}` cannot be changed while the node on {host.name} runs", hint)
         before = {key: seen[key] for key in _DECIDED}
         step = self._step(node, before, settings, unit, seen["python"])
         return Change(Resource(KIND, host.name), before, after), step
@@ -242,7 +242,10 @@ class InstallNodes(NamedTuple):
                 yield f"{kept}, though the inventory gives {value}; use --config to change the setting"
         for name, value in {**host.settings, **node.stated}.items():
             if node.settings.get(name) != value:
-                yield f"{host.name}: --config or --unset overrides the inventory's {name}, until the next installation"
+                yield (
+                    f"{host.name}: --config or --unset overrides the inventory's setting {name}, until the next "
+                    "`logctl node install`"
+                )
 
 
 def _settings_file(node: PlannedNode) -> _PlannedFile:
@@ -256,7 +259,7 @@ def _settings_file(node: PlannedNode) -> _PlannedFile:
 def _change_warnings(node: PlannedNode, *, is_running: bool) -> Iterator[str]:
     host, before = node.host, node.machine.settings
     if is_running:
-        yield f"{host.name} is running, and will use the newly installed files only after a restart"
+        yield f"the node on {host.name} is running, and will use the newly installed files only after a restart"
     elif node.formatting.loss:
         yield node.formatting.loss
     if missing := missing_protections(node.settings):

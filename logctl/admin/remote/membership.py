@@ -203,6 +203,6 @@ def _unasked(error: LogctlError, with_records: Sequence[str], site: SiteSurvey) 
         reason = f"the cluster may have data on {name} ({failure.message})"
         hint = f"make {name} reachable, or take its node_id out of the inventory"
     else:
-        reason = "a server listens at the context's bootstrap address"
+        reason = "a cluster may already run at the context's bootstrap address"
     message = f"no node was installed: {reason}, and the cluster's voters cannot be read: {error.message}"
     return OperationFailed(message, hint)

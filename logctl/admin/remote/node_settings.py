@@ -92,7 +92,8 @@ def controller_listener(host: RemoteHost, settings: Settings) -> NodeListener:
     name = _controller_name(settings)
     found = next((listener for listener in _advertised(host, settings) if listener.name == name), None)
     if found is None:
-        raise UsageError(f"{host.name} is a controller, but has no listener {name}", f"add {name}://HOST:PORT")
+        hint = f"add {name}://HOST:PORT to the node's `listeners`"
+        raise UsageError(f"{host.name} is a controller, but has no listener {name}", hint)
     return found
 
 

@@ -221,7 +221,7 @@ class ReplacePrograms(NamedTuple):
     def _inventory_warnings(self, engine: str) -> list[str]:
         names = ", ".join(host.name for host in self.nodes.hosts if host.engine != engine)
         warning = (
-            f"after the switch, give {names} `engine: {engine}` in the inventory, and set `service` to the name of "
+            f"after the switch, set `engine: {engine}` for {names} in the inventory, and set `service` to the name of "
             "the node's current systemd unit"
         )
         return [warning] if names else []

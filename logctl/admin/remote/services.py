@@ -76,7 +76,7 @@ class RemoteService:
 
     def _failure(self, problem: str) -> OperationFailed:
         return OperationFailed(
-            f"{self.host.name}: {self.host.service} {problem} after its restart",
+            f"{self.host.name}: systemd unit {self.host.service} {problem} after its restart",
             f"no other node was stopped; see `logctl node logs {self.host.name}`",
         )
 

@@ -105,7 +105,7 @@ class ExportComparison:
         if first is entry:
             holder = self._registry.schema(entry.id, subject=entry.subject)
             if holder is not None and not self._is_same(holder, entry.source):
-                yield f"needs schema id {entry.id}, which the registry already uses for another schema"
+                yield f"needs schema id {entry.id}, which another schema already has in the registry"
         elif not self._is_same(first.source, entry.source):
             yield f"and {first.subject}:{first.version} have different schemas with the same id {entry.id}"
         for reference in entry.source.references:

@@ -134,13 +134,13 @@ class _Import:
             self._registry.deadline.renew()
 
     def _register(self, entry: RegisteredVersion) -> None:
-        named = f"{entry.subject}:{entry.version}"
+        named = f"version {entry.version} of subject {entry.subject}"
         try:
             given = self._registry.import_version(entry)
         except RegistryRefusal as refusal:
             raise OperationFailed(f"{named} was not imported: {refusal.message}", refusal.hint) from None
         if given != entry.id:
-            raise OperationFailed(f"the registry gave {named} schema id {given} instead of the exported id {entry.id}")
+            raise OperationFailed(f"the registry gave schema id {given} to {named}, but the export has id {entry.id}")
 
     def _finish(self, subject: ExportedSubject) -> None:
         registry, before = self._registry, self._before[subject.name]

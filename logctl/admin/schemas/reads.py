@@ -117,7 +117,7 @@ def versions_diff(session: Session, subject: str, old: str | None, new: str | No
     if old_number is None:
         old_number = max((version for version in registry.versions(subject) if version < after.version), default=None)
         if old_number is None:
-            raise OperationFailed(f"subject {subject} has only one version", "compare it with a file: add --file FILE")
+            raise OperationFailed(f"subject {subject} has only one version", "add --file FILE to compare with a file")
     before = existing_version(registry, subject, old_number)
     return diff_lines(before.source, after.source, f"{subject}:{before.version}", f"{subject}:{after.version}")
 

@@ -212,7 +212,8 @@ class RestartQuery(NamedTuple):
 def _consequence(query: QueryDefinition, start: QueryStart) -> str:
     sink = label(query.sink)
     if start == "earliest":
-        effect = "will hold results twice" if query.sink.kind == "STREAM" else "keeps the rows that get no new result"
+        is_stream = query.sink.kind == "STREAM"
+        effect = "will hold duplicate results" if is_stream else "keeps its old rows for keys that get no new result"
         return f"the query computes its results again from the records still in its input topics; {sink} {effect}"
     skipped = "skips the records that it has not read yet, and " if start == "latest" else ""
     return (

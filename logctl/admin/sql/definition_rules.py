@@ -109,7 +109,7 @@ def _stale(event: str) -> StalePlan:
 def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
     if key in definitions.unreadable:
         raise OperationFailed(
-            f"the record {key} of topic {DEFINITIONS_TOPIC} cannot be read: {definitions.unreadable[key]}",
+            f"the record with key {key} in topic {DEFINITIONS_TOPIC} cannot be read: {definitions.unreadable[key]}",
             unreadable_hint(key),
         )
 

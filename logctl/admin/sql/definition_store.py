@@ -52,7 +52,7 @@ def _committed_records(cluster: Cluster, topic: str, deadline: Deadline) -> Iter
     if found.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         return
     if found.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
-        raise refusal(f"topic {topic}", found.error_code, hint=f"the command needs the right to read topic {topic}")
+        raise refusal(f"topic {topic}", found.error_code, hint=f"ask for the permission Read on topic {topic}")
     consumer = Consumer(cluster, [topic], ConsumeOptions(stop=END, committed=True, timeout_s=deadline.left_s))
 
     def check_time() -> None:

@@ -87,7 +87,7 @@ def service_condition(query: QueryDefinition, status: QueryStatus | None, now_ms
         state = "starting"
     problem, advice = status.problem, status.advice
     if not problem and (ahead_ms := (status.watermark_ms or 0) - now_ms) > _AHEAD_MAX_MS and _has_late_records(query):
-        problem = f"{WATERMARK_AHEAD} by {duration_text(ahead_ms)}, so current records count as late"
+        problem = f"{WATERMARK_AHEAD} by {duration_text(ahead_ms)}, so new records are dropped as late"
         advice = f"an input record has a time in the future: {skip_advice(query.id)}"
     return QueryCondition(state, problem, advice, status.instance or None, status)
 

@@ -112,7 +112,7 @@ def _not_null(value: Any) -> Any:
 
 def _refuse_not_finite(value: Any, column_type: ColumnType) -> None:
     if column_type.kind == "DOUBLE" and isinstance(value, str):
-        raise ValueError(f"a JSON number cannot be {value}")
+        raise ValueError(f"the DOUBLE value {value} cannot be written as a JSON number")
     if value is not None and column_type.is_nested:
         for index, item in enumerate(value if column_type.kind == "ARRAY" else value.values()):
             _refuse_not_finite(item, column_type.members[index if column_type.kind == "STRUCT" else 0])

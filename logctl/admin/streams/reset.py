@@ -50,7 +50,7 @@ class ApplicationResetRequest(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if is_pattern(self.name):
-            raise UsageError(f"{self.name} is a pattern: stream reset takes one application id")
+            raise UsageError(f"{self.name!r} is a pattern, but `logctl stream reset` takes one exact application id")
         for topic in (*self.inputs, *self.intermediate):
             check_name(topic)
         if both := sorted(set(self.inputs) & set(self.intermediate)):

@@ -64,7 +64,7 @@ class RestoreRequest(NamedTuple):
         if not self.skip_damaged:
             refuse_faults(selections)
         if not any(selection.ranges for selection in selections):
-            message = f"the folder {folder} in {store.url} has no complete segment to restore"
+            message = f"the folder {folder} in the remote store {store.url} has no complete segment to restore"
             raise OperationFailed(message, "check the store's URL and the topic id")
         needed = selections[-1].number + 1
         if (self.create.partitions or needed) < needed:
@@ -90,12 +90,12 @@ class RestoreRequest(NamedTuple):
         if not ids:
             near = near_names(self.topic, sorted({name for name, _ in stored}))
             hint = f"did you mean {near[0]}?" if near else hint
-            raise OperationFailed(f"{store.url} has no topic {self.topic}", hint)
+            raise OperationFailed(f"the remote store {store.url} has no topic {self.topic}", hint)
         if self.topic_id is None and len(ids) > 1:
             message = f"{store.url} has {len(ids)} topics named {self.topic}, with the ids {listed(ids, 10)}"
             raise UsageError(message, f"choose with --topic-id ID; {hint}")
         if self.topic_id is not None and self.topic_id not in ids:
-            message = f"{store.url} has no topic {self.topic} with the id {self.topic_id}"
+            message = f"the remote store {store.url} has no topic {self.topic} with the id {self.topic_id}"
             raise OperationFailed(message, f"choose from: {listed(ids, 10)}")
         return topic_folder(self.topic, ids[self.topic_id or next(iter(ids))])
 

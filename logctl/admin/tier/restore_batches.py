@@ -127,7 +127,10 @@ class RestoredBatches:
     def _refuse_index(self, manifest: Manifest, offset: int, was_dropped: bool) -> None:
         effect = "a committed transaction was left out" if was_dropped else "an aborted transaction was restored"
         key = objects.key_of(manifest.segment, objects.INDEXES)
-        message = f"The transaction index in {key} contradicts the marker at offset {offset}, so {effect}"
+        message = (
+            f"The transaction index in the remote store's object {key} contradicts the transaction marker "
+            f"at offset {offset}, so {effect}"
+        )
         if self._on_damage is None:
             raise OperationFailed(message, "repair the object and restore into a new topic, or add --skip-damaged")
         self._on_damage(message)

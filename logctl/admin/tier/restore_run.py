@@ -57,7 +57,7 @@ def check_target(topic: Topic, folder: str, partitions: int) -> None:
 
 def refuse_faults(selections: Sequence[PartitionSelection]) -> None:
     if faults := [fault for selection in selections for fault in selection.faults]:
-        more = f"; and {len(faults) - 5} more faults" if len(faults) > 5 else ""
+        more = f"; and {counted(len(faults) - 5, 'more fault')}" if len(faults) > 5 else ""
         raise OperationFailed("; ".join(faults[:5]) + more, SKIP_HINT)
 
 
@@ -181,7 +181,7 @@ class _RestoreRun:
                 return _Resumption(position, end_offset - position.target_offset)
             position = position._replace(ranges=position.ranges + 1, target_offset=target.offset)
         if not target.is_exhausted:
-            detail = f"the restore ends at offset {target.offset}, but the partition ends at offset {end_offset}"
+            detail = f"the records to restore end at offset {target.offset}, but the partition at offset {end_offset}"
             raise other_records(place, detail)
         return _Resumption(position)
 

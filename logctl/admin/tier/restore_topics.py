@@ -34,7 +34,7 @@ class UnnamedRestore(NamedTuple):
 def stored_topics(store: ObjectStore) -> View:
     topics = sorted(found for found in map(objects.topic_of_folder, store.folders()) if found is not None)
     items = list(in_parallel(lambda topic: _summed(store, *topic), topics))
-    return STORED_TOPICS.view(items, url=store.url)._replace(empty=f"{store.url} has no topics")
+    return STORED_TOPICS.view(items, url=store.url)._replace(empty=f"the remote store {store.url} has no topics")
 
 
 def _summed(store: ObjectStore, topic: str, topic_id: bytes) -> TopicInStore:

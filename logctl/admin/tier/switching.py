@@ -169,7 +169,7 @@ class EnableTier(NamedTuple):
         total = limits_text(tier.retention_ms, tier.retention_bytes)
         deleted = f"records beyond the total retention ({total}) are deleted from the disks and from remote storage"
         return (
-            f"topic {self.topic}: closed segments are uploaded; the disks keep "
+            f"topic {self.topic}: closed segments are uploaded; the brokers' disks keep "
             f"{'all records' if local == 'unlimited' else f'{local} of each partition'}; "
             f"{'no record is deleted' if total == 'unlimited' else deleted}"
         )

@@ -82,14 +82,15 @@ def verify_tier(
         session.front_end.note(f"not checked: {sentence}")
     if others := verifier.other_folders:
         session.front_end.note(
-            f"{store.url} also has {counted(len(others), 'folder')} of topic ids that this cluster's metadata lacks, "
-            f"possibly another cluster's: {listed(others)}"
+            f"the remote store {store.url} also has {counted(len(others), 'folder')} for topic ids that are not in "
+            f"this cluster's metadata, possibly another cluster's: {listed(others)}"
         )
     session.deadline.renew()
     also = {"url": store.url, "read_all": read_all, "not_checked": not_checked, "other_folders": others}
     view = VERIFIED_TIERS.view(items, verifier.failures, **also)
     is_faulty = any(item["findings"] for item in items)
-    return view._replace(outcome="failed" if is_faulty else "ok", empty="no topic has remote segments or is tiered")
+    empty = "no topic has remote segments or uses tiered storage"
+    return view._replace(outcome="failed" if is_faulty else "ok", empty=empty)
 
 
 def _is_tiered(topic: Topic) -> bool:
@@ -306,5 +307,6 @@ def _refuse_unmatched(
             if not any(fnmatchcase(name, pattern) for name in existing):
                 raise unknown_topics([pattern], existing)
             raise OperationFailed(
-                f"{pattern} matches no topic that is tiered or has remote segments", "see `logctl tier status`"
+                f"{pattern} matches no topic that uses tiered storage or has remote segments",
+                "see `logctl tier status`",
             )

@@ -116,6 +116,6 @@ def _entries(store: ObjectStore, manifest: Manifest, kind: IndexKind, entry: Str
     """The last entry first, without the zeros of a preallocated file."""
     data = objects.read_index(store, manifest, kind)
     if len(data) % entry.size:
-        raise contents.invalid_index(store, manifest, f"its {kind.value} index ends inside an entry")
+        raise contents.invalid_index(store, manifest, f"its {kind.value} index is truncated")
     used_bytes = -(-len(data.rstrip(b"\0")) // entry.size) * entry.size
     return list(entry.iter_unpack(data[:used_bytes]))[::-1]

@@ -105,9 +105,9 @@ class CreateTopic(NamedTuple):
         check_name(self.name)
         if self.assignment and (self.partitions is not None or self.replication_factor is not None):
             raise UsageError("--replica-assignment cannot be combined with --partitions or --replication-factor")
-        for what, count in (("partitions", self.partitions), ("replication factor", self.replication_factor)):
+        for what, count in (("number of partitions", self.partitions), ("replication factor", self.replication_factor)):
             if count is not None and count < 1:
-                raise UsageError(f"{what} must be 1 or more, not {count}")
+                raise UsageError(f"the {what} must be 1 or more, not {count}")
 
     def _already_there(self, title: str, existing: Topic, snapshot: Snapshot) -> Plan:
         if not self.if_not_exists:
@@ -116,8 +116,9 @@ class CreateTopic(NamedTuple):
                 "add --if-not-exists to accept an existing topic, or choose another name",
             )
         state = existing.state()
+        nouns = {"partitions": "partition count", "replication_factor": "replication factor"}
         differences = [
-            f"topic {self.name} has {key.replace('_', ' ')} {state[key]}, not the requested {wanted}"
+            f"topic {self.name} has {nouns[key]} {state[key]}, not the requested {wanted}"
             for key, wanted in self._after().items()
             if not isinstance(wanted, Mapping) and state[key] != wanted
         ] + [

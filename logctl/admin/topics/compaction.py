@@ -225,7 +225,8 @@ class CompactNow(NamedTuple):
         leaderless = [place for place in chosen if cluster.leaders[place].node_id < 0]
         if leaderless:
             hint = "run `logctl partition list --offline` to find the brokers to start"
-            raise OperationFailed(f"{place_text(leaderless[0])} has no leader, so it cannot be compacted", hint)
+            where = place_text(leaderless[0])
+            raise OperationFailed(f"partition {where} has no leader, so it cannot be compacted", hint)
         settings = {
             name: {one: _own(configs.get(one)) for one in (_POLICY, *TEMPORARY)} for name, configs in compacted.items()
         }
@@ -354,7 +355,8 @@ def _explain(topic: str, leaders: Sequence[CompactedReplica], sizes: LogSizes, o
     if held and not sizes.has_shrunk(topic) and outcomes[resource] is None:
         cause = held[0].held_by or ""
         size = size_text(sum(one.held_bytes or 0 for one in held))
-        reason = f"{size} of records cannot be compacted yet because of {cause}"
+        article = "the " if cause == "last stable offset" else ""
+        reason = f"{size} of records cannot be compacted yet because of {article}{cause}"
         outcomes[resource] = sizes.nothing_removed(topic, reason, _RELEASED_BY[cause])
     has_grown = any(name == topic for name, _ in sizes.grown)
     reason = "records were written during compaction" if has_grown else "each record is already the newest of its key"
@@ -378,13 +380,14 @@ def _until_clean(
             if end is not None and (one.failure or (one.first_dirty_offset or 0) >= end or one.state in _AT_REST):
                 del left[one.place, one.broker]
                 if one.failure:
-                    sentence = f"{place_text(one.place)} on broker {one.broker} cannot be compacted: {one.failure}"
+                    where = f"partition {place_text(one.place)} on broker {one.broker}"
+                    sentence = f"{where} cannot be compacted: {one.failure}"
                     outcomes[compaction_of(one.place[0])] = OperationFailed(sentence)
         if len(left) < before:
             deadline.renew()
             yield Progressed("replica", total - len(left), total)
     for (topic, number), broker in left:
-        sentence = f"{place_text((topic, number))} on broker {broker} was not compacted {deadline.limit}"
+        sentence = f"partition {place_text((topic, number))} on broker {broker} was not compacted {deadline.limit}"
         hint = f"compaction continues on the broker; run `logctl compact status {topic}` to check it"
         outcomes[compaction_of(topic)] = OperationFailed(sentence, hint)
 

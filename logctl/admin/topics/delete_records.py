@@ -81,7 +81,7 @@ class Trim(NamedTuple):
             if offset > state["end"]:
                 raise _beyond(place, offset, state)
             if offset <= state["start"]:
-                so.append(f"{place_text(place)} already starts at offset {state['start']}")
+                so.append(f"partition {place_text(place)} already starts at offset {state['start']}")
             else:
                 cuts[place] = offset, state
         return Plan(
@@ -100,7 +100,7 @@ class Trim(NamedTuple):
 def _emptied(places: list[TopicPartition]) -> tuple[str, ...]:
     if len(places) > _NAMED_AT_MOST:
         return (f"every record of {len(places)} partitions will be deleted",)
-    return tuple(f"every record of {place_text(place)} will be deleted" for place in places)
+    return tuple(f"every record of partition {place_text(place)} will be deleted" for place in places)
 
 
 def _log(place: TopicPartition) -> Resource:
@@ -129,7 +129,7 @@ def _state(snapshot: Snapshot, place: TopicPartition) -> Mapping[str, Any]:
 
 def _beyond(place: TopicPartition, offset: int, state: Mapping[str, Any]) -> OperationFailed:
     return OperationFailed(
-        f"{place_text(place)} ends at offset {state['end']}, so it cannot be trimmed to offset {offset}",
+        f"partition {place_text(place)} ends at offset {state['end']}, so it cannot be trimmed to offset {offset}",
         "give a lower offset, or select only the partitions that reach the offset, as in TOPIC:0,2",
     )
 

@@ -61,7 +61,7 @@ class Elect(NamedTuple):
         chosen = self._chosen(snapshot)
         candidates = {place: one for place, one in chosen.items() if self._needed(one)}
         hopeless = {place: why for place, one in candidates.items() if (why := self._why_not(one, snapshot))}
-        warnings = tuple(f"{place_text(place)}: {why}" for place, why in hopeless.items())
+        warnings = tuple(f"partition {place_text(place)}: {why}" for place, why in hopeless.items())
         if not candidates:
             return Plan(title, notes=self._already(chosen), cluster_id=snapshot.cluster_id)
         if len(hopeless) == len(candidates):
@@ -113,7 +113,7 @@ class Elect(NamedTuple):
         preferred = self.kind is ElectionType.PREFERRED
         if len(fine) <= _NAMED_AT_MOST:
             so = "is led by the preferred replica" if preferred else "has a leader"
-            return tuple(f"{place_text(place)} {so} already" for place in fine)
+            return tuple(f"partition {place_text(place)} {so} already" for place in fine)
         so = "are led by their preferred replicas" if preferred else "have a leader"
         return (f"{len(fine)} partitions {so} already",)
 
@@ -250,7 +250,7 @@ def _outcome(topic: str, result: Any) -> LogctlError | None:
     if code in (errors.NONE, errors.ELECTION_NOT_NEEDED):
         return None
     where = place_text((topic, result.partition_id))
-    return refusal(f"cannot elect a leader of {where}", code, result.error_message, _HINTS.get(code, ""))
+    return refusal(f"cannot elect a leader of partition {where}", code, result.error_message, _HINTS.get(code, ""))
 
 
 ACTIONS: Final = {"elect": elect}

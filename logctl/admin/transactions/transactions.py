@@ -63,7 +63,7 @@ class AbortHanging(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
-        where = f"partition {self.partition} of {self.topic}"
+        where = f"partition {self.partition} of topic {self.topic}"
         title = f"abort the transaction that begins at offset {self.start_offset} of {where}"
         if self.resource.name in snapshot.failures:
             raise snapshot.failures[self.resource.name]
@@ -215,7 +215,7 @@ class Terminate(NamedTuple):
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
-        title = f"terminate the transaction of {self.transactional_id}"
+        title = f"terminate the transaction of transactional id {self.transactional_id}"
         if self.resource.name in snapshot.failures:
             raise snapshot.failures[self.resource.name]
         before = snapshot.states.get(self.resource)
@@ -229,7 +229,7 @@ class Terminate(NamedTuple):
             return Plan(title, notes=(note,), cluster_id=snapshot.cluster_id, wants=self.wants())
         if before["state"] == "PrepareCommit":
             raise OperationFailed(
-                f"the transaction of {self.transactional_id} is committed, and cannot be aborted",
+                f"the transaction of transactional id {self.transactional_id} is committed, and cannot be aborted",
                 f"the commit is not complete yet on {', '.join(before['partitions']) or 'the coordinator'}; run "
                 "`logctl cluster health` to find the partitions without a leader or with too few in-sync replicas",
             )

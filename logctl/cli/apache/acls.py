@@ -146,7 +146,7 @@ def _targets(given: GivenOptions) -> list[_Target]:
         targets.append(_Target("cluster", CLUSTER_NAME, "literal", ("idempotent-write",)))
     used = [target for target in targets if target.operations]
     for kind in sorted({target.type for target in targets} - {target.type for target in used}):
-        given.warnings.append(f"naming a {kind} has no effect with --{' --'.join(given.one_of(_ROLES))}")
+        given.warnings.append(f"naming a {kind} resource has no effect with --{' --'.join(given.one_of(_ROLES))}")
     return used
 
 
@@ -161,7 +161,8 @@ def _rules(principals: PrincipalsAndHosts, target: _Target) -> list[Rule]:
     possible = ("all", *OPERATIONS[target.type])
     for operation in target.operations:
         if operation not in possible:
-            raise Misused(f"{operation} is not an operation on a {target.type}: choose from {', '.join(possible)}")
+            choices = ", ".join(possible)
+            raise Misused(f"{operation!r} is not an operation on a {target.type} resource: choose from {choices}")
     return rules_for(principals, [(target.type, target.name)], target.operations, target.pattern)
 
 

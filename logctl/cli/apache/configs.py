@@ -22,7 +22,7 @@ PURPOSE = (
     "group"
 )
 OPTIONS = """
---add-config <String>            Settings to add, such as a=1,b=[x,y] or, for a user, SCRAM-SHA-512=[password=...].
+--add-config <String>            Settings to add: a=1,b=[x,y]; for a user, SCRAM-SHA-512=[iterations=8192,password=...].
 --add-config-file <String>       File with the settings to add, as name=value.
 --all                            With --describe: also show default values.
 --alter                          Change settings.

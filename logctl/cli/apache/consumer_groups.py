@@ -31,7 +31,7 @@ OPTIONS = """
 --dry-run                    With --reset-offsets: only show the new offsets.
 --execute                    With --reset-offsets: commit the new offsets.
 --export                     With --reset-offsets: print the new offsets as CSV.
---from-file <String>         Reset to the offsets in a CSV file.
+--from-file <String>         Reset a group's offsets to the offsets in this CSV file.
 --group <String>             The group's name. May be repeated.
 --help                       Show this help.
 --list                       List the groups.
@@ -45,7 +45,7 @@ OPTIONS = """
 --to-datetime <String>       Reset offsets to this time, such as 2026-01-31T12:00:00.000.
 --to-earliest                Reset to the earliest offsets.
 --to-latest                  Reset to the latest offsets.
---to-offset <Long>           Reset to this offset.
+--to-offset <Long>           Reset a group's offsets to this offset.
 --topic <String>             A topic, or some of its partitions, such as orders:0,1. May be repeated.
 --type [String]              With --list: show group types; a value filters by type.
 --validate-regex <String>    Check whether this regular expression is valid.

@@ -23,16 +23,16 @@ PURPOSE = (
 )
 OPTIONS = """
 --cluster-metadata-decoder      Show records of the metadata log.
---deep-iteration                Show each record, not only the batches.
+--deep-iteration                Show each record, not only the record batches.
 --files <String>                The files to dump, separated by commas. Required.
 --help                          Show this help.
 --index-sanity-check            Run only the index check that a broker runs at start-up.
 --key-decoder-class [String]    Only Apache's StringDecoder (the default) is supported.
---max-bytes <Integer>           Stop after this many bytes of a log.
+--max-bytes <Integer>           Stop after reading this many bytes of each log file.
 --max-message-size <Integer>    No effect: batches of any size are read.
 --offsets-decoder               Show records of __consumer_offsets.
---print-data-log                Show keys and values.
---remote-log-metadata-decoder   Not supported.
+--print-data-log                Show the key and value of each record.
+--remote-log-metadata-decoder   Not supported: records of __remote_log_metadata are not decoded.
 --share-group-state-decoder     Show records of __share_group_state.
 --skip-record-metadata          Show only the key and value of each record.
 --transaction-log-decoder       Show records of __transaction_state.

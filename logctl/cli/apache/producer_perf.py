@@ -36,7 +36,7 @@ OPTIONS = """
 --throughput <String>             Maximum records per second to write; -1 for no limit. Required.
 --topic <String>                  Topic to write to. Required.
 --transaction-duration-ms <Long>  Write in transactions, and commit after this many milliseconds; 3000 by default.
---transactional-id <String>       Write in transactions with this id; by default a random id.
+--transactional-id <String>       Write in transactions with this transactional id; by default a random id.
 --version                         Show the version.
 --warmup-records <Long>           Not supported: the test has no warm-up phase.
 """
@@ -61,7 +61,8 @@ def run(given: GivenOptions) -> int:
         print(_OLDER_NAME)
     client = _with_properties(given)
     load, options = _load(given), _options(client)
-    given.warnings += [f"{name} has no effect in logctl" for name in _TUNING if name in client_properties(client)]
+    ignored = [name for name in _TUNING if name in client_properties(client)]
+    given.warnings += [f"the producer property {name} has no effect in logctl" for name in ignored]
     transactions = _transactions(given, client_properties(client), options)
     with connected(client, own=_OWN) as session:
         print(_line(_measure(session, given, load, options, transactions)))

@@ -131,7 +131,7 @@ def _topics_in(path: str) -> list[str]:
     try:
         names = [entry["topic"] for entry in document["topics"]]
     except (KeyError, TypeError):
-        raise ScriptFailure(f"{path}: a list of topics was expected: {form}", _REFUSED) from None
+        raise ScriptFailure(f"{path}: the file must hold a list of topics, such as {form}", _REFUSED) from None
     for index, name in enumerate(names):
         if not isinstance(name, str):
             raise ScriptFailure(f"{path}, topics[{index}]: `topic` is not a string; put the name in quotes", _REFUSED)

@@ -517,7 +517,7 @@ def stop_nodes(nodes: Sequence[LocalNode], timeout_s: float) -> None:
         _write_down(node, "Stopping cleanly (logctl)")
 
     def report(node: LocalNode, took_s: float) -> None:
-        _write_down(node, f"Stopped cleanly in {took_s:.1f} s")
+        _write_down(node, f"Node {node.node_id} stopped cleanly in {took_s:.1f} s")
         note(f"node {node.node_id} (process {node.pid}) stopped in {took_s:.1f} s")
 
     cluster.stop(nodes, timeout_s, report)

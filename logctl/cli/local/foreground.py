@@ -92,7 +92,7 @@ def entries_of_one(folder: Path, asked: StartFlags, chosen: StartChoice) -> list
         refuse_taken(port)
     elif asked.port is not None:
         raise UsageError(
-            "--port and the setting listeners both set where the node listens",
+            "--port and the broker setting `listeners` both set the node's address",
             "leave out --port, or drop the setting with `--unset listeners`",
         )
     return entries

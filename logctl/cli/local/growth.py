@@ -43,7 +43,7 @@ def options_of_first(folder: Path, node: LocalNode, asked: StartFlags, chosen: S
     """The port of the node that was alone, 0 for any, and the options of all nodes. Raises UsageError and Declined."""
     if "listeners" in chosen.options.settings:
         raise UsageError(
-            "the setting listeners cannot be used with several nodes, because each node needs its own address",
+            "the broker setting `listeners` cannot be used with several nodes, because each node needs its own address",
             "remove the setting with `--unset listeners`, and give the first port with --port",
         )
     port = chosen.options.port or DEFAULT_PORT

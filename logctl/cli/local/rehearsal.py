@@ -259,7 +259,7 @@ def _assignment(topic: Topic) -> tuple[tuple[int, ...], ...]:
     counts = {len(one.replicas) for one in topic.partitions}
     if len(counts) > 1:
         note(
-            f"the partitions of {topic.name} have different numbers of replicas; "
+            f"the partitions of topic {topic.name} have different numbers of replicas; "
             f"on the test cluster, each partition has {counted(min(counts), 'replica')}"
         )
     return tuple(one.replicas[: min(counts)] for one in topic.partitions)

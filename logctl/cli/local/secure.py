@@ -27,8 +27,8 @@ def secured(folder: Path, asked: StartFlags) -> StartFlags:
         return asked
     if local_nodes.nodes_in(folder) and not admin_properties(folder).exists():
         raise UsageError(
-            f"--secure needs a new data folder: the nodes of {folder} were started without --secure, and requiring "
-            "a login at once could lock out their clients",
+            f"--secure needs a new data folder: the nodes of {folder} were started without --secure, and suddenly "
+            "requiring a login could lock out their clients",
             "start with a new --data folder, or secure the running nodes: `logctl node secure --help`",
         )
     make_files(folder)

@@ -102,7 +102,7 @@ def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) 
     if new is None:
         change, way = "without tiered storage", "if no topic has records in tiered storage any more"
     else:
-        change, way = f"after a change to {new}", "if the new URL leads to the same objects or to a copy of them"
+        change, way = f"after a change to {new}", "if the new URL points to the same segments or a copy of them"
     raise Declined(
         f"the nodes of {folder} have used tiered storage in {old}; {change}, uploaded records would be unreadable",
         f"{way}, repeat the change with `logctl up --change-tier`",

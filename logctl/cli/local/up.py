@@ -320,7 +320,7 @@ def start_one_detached(folder: Path, asked: StartFlags, wait_s: float) -> None:
         if not node.addresses or not lifecycle.answers(node.addresses[0], wait_s, has_tls=has_tls):
             started.end(signal.SIGTERM)
             raise OperationFailed(
-                "the node was stopped, because it did not answer requests after its start", f"see {log_dir}.log"
+                "the node started but did not answer requests, so logctl stopped the node", f"see {log_dir}.log"
             )
     remember_port(folder, chosen.options, node.addresses)
     process = f"process {node.pid}, log in {node.diary}"

@@ -96,9 +96,8 @@ class ExporterService:
         for part, errors in reading.failures.items():
             if part not in self._incomplete:
                 more = f" (and {len(errors) - 1:,} more errors)" if len(errors) > 1 else ""
-                self._service.log(
-                    "incomplete", f"The {part} metrics are incomplete: {errors[0].message}{more}", part=part
-                )
+                message = f"The metrics of the category '{part}' are incomplete: {errors[0].message}{more}"
+                self._service.log("incomplete", message, part=part)
         for part in sorted(self._incomplete - reading.failures.keys()):
-            self._service.log("complete", f"The {part} metrics are complete again", part=part)
+            self._service.log("complete", f"The metrics of the category '{part}' are complete again", part=part)
         self._incomplete = set(reading.failures)

@@ -112,7 +112,7 @@ def _show_dry_run(
     if form in (output.Format.TABLE, output.Format.WIDE):
         output.write("".join(f"{neutral(line)}\n" for line in dry_run_lines(view)))
     if control.definition is not None and (changes := start.definition_changes(control.definition, definition)):
-        output.note(neutral(f"all instances of mirror {definition.name} would switch to {changes}"))
+        output.note(neutral(f"all instances of mirror {definition.name} would switch to these options: {changes}"))
     if view.errors:
         failures = ["; ".join(filter(None, (error.message, error.hint))) for error in view.errors.values()]
         raise PartialFailure(f"mirror {definition.name} would not copy everything", failures)
@@ -182,6 +182,6 @@ def _summarize_groups(result: PassResult) -> None:
             outcome = "the offsets of these groups were not all copied to the target cluster"
             output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))
     if groups := [group for group, verdicts in result.groups.items() if GroupVerdict.INEXACT in verdicts]:
-        reason = "their offsets precede the oldest offset that the mirror can translate, or the target's first record"
+        reason = "their offsets are too old for the mirror to translate, or precede the target's first record"
         outcome = "on the target cluster, these groups may read records again or miss records"
         output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))

@@ -130,8 +130,8 @@ _TopicInterval = Annotated[
     _option(
         "--topic-interval",
         "DURATION",
-        "Time between checks for changed topics, ACLs and schemas, and of partitions whose copying has stopped. "
-        "Default: 10s.",
+        "Time between checks for changed topics, ACLs and schemas. Partitions whose copying has stopped are "
+        "checked again at the same interval. Default: 10s.",
     ),
 ]
 _GroupInterval = Annotated[

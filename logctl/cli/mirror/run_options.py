@@ -60,7 +60,7 @@ def _read_file(path: str) -> dict[str, Any]:
         if (name == "rate" or name in _DURATIONS) and isinstance(value, Number) and not isinstance(value, bool):
             document[name] = value = str(value)
         if type(value) is not kind or (isinstance(value, list) and not all(isinstance(item, str) for item in value)):
-            quote = "put names that YAML reads as numbers in quotes" if kind in (str, list) else ""
+            quote = "quote any name that YAML would read as a number" if kind in (str, list) else ""
             raise UsageError(f"{path}: {name} must be {_KINDS[kind]}", quote)
     if document.get("topics") == []:
         raise UsageError(

@@ -217,9 +217,14 @@ def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Sess
     inherited = {} if known else _inherited(session, given)
     wanted = {**_roles(asked.voter, welcome.listener), **here, **inherited, **known, **flags, **fixed, **given}
     if asked.voter and "controller" not in wanted["process.roles"]:
+        if "process.roles" in given:
+            source, remedy = f"-c process.roles={given['process.roles']}", "give -c process.roles=broker,controller"
+        else:
+            source = f"the existing file {config}"
+            remedy = "rename that file so that this command writes a new configuration"
         raise UsageError(
-            f"--voter cannot be used: the existing file {config} configures the node without the controller role",
-            "leave out --voter, or rename that file so that this command writes a new configuration",
+            f"--voter cannot be used: {source} configures the node without the controller role",
+            f"leave out --voter, or {remedy}",
         )
     entries = [ConfigFileEntry(name, text, _PLACE) for name, text in wanted.items()]
     Settings.of(entries)

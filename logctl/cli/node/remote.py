@@ -67,7 +67,11 @@ class CheckedMachine(TypedDict):
     address: Annotated[str, "address of the machine's SSH server, as host:port"]
     key_type: str | None
     fingerprint: Annotated[str | None, "fingerprint of the host key; null if the machine did not answer"]
-    host_key: Annotated[str | None, "state of the host key: known, recorded, refused (not recorded) or changed"]
+    host_key: Annotated[
+        str | None,
+        "state of the SSH host key: known (already in known_hosts), recorded (added now), refused (new and not "
+        "confirmed) or changed (differs from the key in known_hosts)",
+    ]
     login: Annotated[str | None, "the user name with which the SSH login succeeded"]
 
 
@@ -191,7 +195,7 @@ class _Check:
             return True
         host = self._remote.hosts[name]
         try:
-            if agreed(f"{name} ({host.host}, port {host.port}) has the unknown SSH host key {key}. Record it"):
+            if agreed(f"{name} ({host.host}, port {host.port}) has the unknown SSH host key {key}. Record the key"):
                 return True
             self.failures[name] = Declined(f"{name}: the SSH host key was not confirmed, so it was not recorded")
         except UsageError:
@@ -210,7 +214,7 @@ def exec_command(
         str,
         typer.Argument(metavar="NODE,...|all", help="Comma-separated names or ids of the context's nodes, or 'all'."),
     ],
-    command: Annotated[list[str], typer.Argument(metavar="-- COMMAND...", help="The program and its arguments.")],
+    command: Annotated[list[str], typer.Argument(metavar="-- COMMAND...", help="Program to run, and its arguments.")],
     context: ContextName = None,
     sudo: Annotated[bool, typer.Option("--sudo", help="Run the command as root.")] = False,
     yes: Yes = False,
@@ -253,7 +257,8 @@ def exec_command(
 
 def logs_command(
     nodes: Annotated[
-        list[str] | None, typer.Argument(metavar="[NODE]...", help="Names or ids of nodes. Default: all nodes.")
+        list[str] | None,
+        typer.Argument(metavar="[NODE]...", help="Names or ids of the nodes whose logs to show. Default: all nodes."),
     ] = None,
     context: ContextName = None,
     data: Annotated[

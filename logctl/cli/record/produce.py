@@ -52,7 +52,7 @@ TransactionalId = Annotated[
     typer.Option(
         "--transactional-id",
         metavar="TXN",
-        help="Write the whole input in one transaction. Fences a running producer with the same id.",
+        help="Write the whole input in one transaction. Fences a running producer with the same transactional id.",
     ),
 ]
 TransactionTimeout = Annotated[

@@ -99,7 +99,7 @@ def _write(
                 return False
             raise _for_the_shell(error) from None
     records = "record" if tally.acknowledged == 1 else "records"
-    output.note(f"{tally.acknowledged:,} {records} committed in {producer.topic} {offsets_text(tally)}".rstrip())
+    output.note(f"{tally.acknowledged:,} {records} committed in topic {producer.topic} {offsets_text(tally)}".rstrip())
     return True
 
 
@@ -110,13 +110,13 @@ def _abort(transaction: TransactionalProducer, topic: str) -> None:
         pass  # the coordinator has aborted the transaction
     except (LogctlError, KeyboardInterrupt) as error:
         reason = error.message if isinstance(error, LogctlError) else "interrupted"
-        output.note(f"no record was committed in {topic}")
+        output.note(f"no record was committed in topic {topic}")
         output.warn(
             f"the transaction's abort was not confirmed ({reason}); read_committed consumers of {topic} may wait until "
             f"the transaction times out, or until you run `{_command('txn terminate', transaction.transactional_id)}`"
         )
         return
-    output.note(f"the transaction was aborted: no record was committed in {topic}")
+    output.note(f"the transaction was aborted: no record was committed in topic {topic}")
 
 
 def _for_the_shell(error: BaseException) -> BaseException:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 class FoundFinding(TypedDict):
     offset: int
-    problem: Annotated[str, "the kind of finding: checksum, gap, duplicate, ..."]
+    problem: Annotated[str, "kind of finding, such as checksum (CRC mismatch) or gap (missing offsets)"]
     wrong: Annotated[bool, "true for an error, false for an informational finding"]
     message: str
 

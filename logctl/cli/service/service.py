@@ -42,7 +42,7 @@ class ListedService(TypedDict):
     cluster_id: Annotated[str | None, "id of the service's cluster; null until the cluster has answered"]
     bootstrap: Annotated[str, "bootstrap addresses of the cluster"]
     context: Annotated[str | None, "the context that the service was started with"]
-    data: Annotated[str | None, "the data folder whose `logctl up` started the service"]
+    data: Annotated[str | None, "the data folder of the `logctl up` command that started the service"]
     started_ms: Annotated[int | None, "start time of the service's process, ms since 1970"]
     log: Annotated[str, "path of the log file"]
     problem: Annotated[str | None, "the service's current problem, such as why it failed to start or is restarting"]

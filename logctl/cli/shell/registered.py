@@ -233,7 +233,8 @@ def _value(field: ChangeArgument, given: dict[str, Any]) -> Any:
     if field.type in _REPEATED and (field.about.also_adds or not field.positional):
         return [*value, *also]
     first, second = (one[0] if isinstance(one, list) else one for one in (value, also))
-    raise UsageError(f"two {field.noun}s were named: {first} and {second}")
+    shown = (field.about.value or field.name.upper()) if field.positional else field.option
+    raise UsageError(f"two different values were given for {shown}: {first} and {second}")
 
 
 def _is_absent(value: Any) -> bool:

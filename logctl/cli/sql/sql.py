@@ -43,8 +43,7 @@ _Strict = Annotated[
     bool,
     typer.Option(
         "--strict",
-        help="Fail the query at a record that cannot be decoded. Default: such records are counted, and their fields "
-        "are NULL.",
+        help="Fail the query at a record that cannot be decoded. Default: the query continues.",
     ),
 ]
 _FromBeginning = Annotated[
@@ -145,7 +144,9 @@ def _prompt(common: StatementOptions, options: SqlOptions) -> int:
 
     if options.parquet_file is not None or common.flags.exit_code:
         flag = "--exit-code" if common.flags.exit_code else "--parquet"
-        raise UsageError(f"{flag} cannot be used at the prompt", "give the statement as an argument, or with --file")
+        raise UsageError(
+            f"{flag} cannot be used at the interactive SQL prompt", "give the statement as an argument, or with --file"
+        )
     require_packages("the SQL prompt", {"prompt_toolkit": "prompt-toolkit"})
     from logctl.cli.sql.cluster_names import ClusterSqlNames
     from logctl.cli.sql.prompt import run_prompt

@@ -171,7 +171,7 @@ class ByConfig:
         found = _LISTENER.findall(self.text("listeners", "PLAINTEXT://:9092"))
         fitting = [one for one in found if "broker" not in roles or one[0] not in controllers]
         if not fitting:
-            raise UsageError("the setting listeners has no address of the form NAME://host:port")
+            raise UsageError("the setting `listeners` has no address of the form NAME://host:port")
         return fitting[0][1].strip("[]") or "127.0.0.1", int(fitting[0][2])
 
     def node(self, data: Path, member: ApacheMember) -> ConfiguredNode:

@@ -266,7 +266,7 @@ class ApacheNodes:
             self.log_event("stop", f"{stop_signal()}: ending the nodes at once, without a clean shutdown", 0)
             self.end_at_once()
             return
-        self.log_event("stop", f"Stopped cleanly in {time.monotonic() - begun:.1f} s", 0)
+        self.log_event("stop", f"The Apache Kafka nodes stopped cleanly in {time.monotonic() - begun:.1f} s", 0)
 
     def _stop_started(self, stop_signal: StopSignal) -> None:
         """Stop the nodes just started: in order, if that is quick, else at once."""

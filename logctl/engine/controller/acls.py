@@ -84,7 +84,7 @@ def _objection(entry: AccessControlEntry) -> str:
         (entry.permission_type, _PERMISSIONS, "permission type"),
     ):
         if code not in known:
-            return f"An ACL cannot have {what} {code}"
+            return f"An ACL cannot have {what} code {code}"
     if not entry.resource_name:
         return "The resource name of an ACL must not be empty"
     if entry.resource_type == AclResource.CLUSTER and entry.resource_name != CLUSTER_NAME:
@@ -134,5 +134,5 @@ def _unknown(asked: DeleteAclsFilter) -> str:
         (asked.permission_type, AclPermission, "permission type"),
     ):
         if code not in list(known):
-            return f"The ACL filter has the unknown {what} {code}"
+            return f"The ACL filter has the unknown {what} code {code}"
     return ""

@@ -53,7 +53,7 @@ def heartbeat(controller: Controller, request: BrokerHeartbeatRequest) -> Decisi
     if broker.epoch != request.broker_epoch:
         raise WireError(
             errors.STALE_BROKER_EPOCH,
-            f"Broker {request.broker_id} is registered with another broker epoch than the one in its heartbeat",
+            f"Broker {request.broker_id} sent a heartbeat whose broker epoch differs from its registration",
         )
     caught_up = request.current_metadata_offset >= broker.epoch
     terms = ElectionRules(controller)

@@ -118,7 +118,7 @@ def _limits_of(entity: QuotaEntity) -> Mapping[str, int | None]:
         if kinds.count(kind) > 1:
             raise WireError(errors.INVALID_REQUEST, f"The quota entity names the type {kind} more than once")
         if name == "":
-            raise WireError(errors.INVALID_REQUEST, f"The {kind} name of the quota entity is empty")
+            raise WireError(errors.INVALID_REQUEST, f"The quota entity of type {kind} has an empty name")
     if IP not in kinds:
         return _CLIENT_LIMITS
     if len(kinds) > 1:

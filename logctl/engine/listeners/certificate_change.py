@@ -32,7 +32,7 @@ def check_certificates(own: ListenerSettings, before: SecuredListener, after: Se
     lost = {name for one in old for name in host_names(one)} - {name for one in new for name in host_names(one)}
     if lost and not own.value("ssl.allow.san.changes"):
         raise UsageError(
-            f"listener {own.name}: the new certificate is not valid for {', '.join(sorted(lost))}",
+            f"listener {own.name}: the new certificate is not valid for these hosts: {', '.join(sorted(lost))}",
             "Issue the certificate with the old host names; to drop them, restart the node or set "
             "ssl.allow.san.changes=true",
         )

@@ -210,7 +210,7 @@ class Appender:
 
     def _stage_checked(self, view: memoryview, leader_epoch: int, now_ms: int, origin: str) -> Appended:
         if self.failed is not None:
-            raise WireError(KAFKA_STORAGE_ERROR, f"{self.name} accepts no more writes: {self.failed.message}")
+            raise WireError(KAFKA_STORAGE_ERROR, f"Partition {self.name} accepts no more writes: {self.failed.message}")
         headers = split(view)
         if origin == CLIENT:
             headers = [(0, admit_from_client(view, headers, self._config, now_ms))]

@@ -313,7 +313,7 @@ class Log(RetainedLog):
         Raises DiskFault, and WireError OFFSET_OUT_OF_RANGE or OFFSET_MOVED_TO_TIERED_STORAGE.
         """
         if not self.start_offset <= offset <= self.written_end:
-            message = f"Offset {offset} is outside the range {self.start_offset} to {self.written_end} of {self.name}"
+            message = f"Offset {offset} is outside the log of {self.name} ({self.start_offset} to {self.written_end})"
             raise WireError(OFFSET_OUT_OF_RANGE, message)
         if offset < self._history.bases[0]:
             raise WireError(OFFSET_MOVED_TO_TIERED_STORAGE)

@@ -100,7 +100,7 @@ def take(parts: list[Any], most: int) -> bytes | memoryview:
 def _read(part: FileRange, view: memoryview) -> None:
     count = part.file.pread_into(view, part.position)
     if count != len(view):
-        raise RangeUnreadable(f"read {count} bytes at position {part.position} where {len(view)} were expected")
+        raise RangeUnreadable(f"only {count} of {len(view)} bytes could be read at position {part.position}")
 
 
 def _send_run(sock: socket.socket, parts: list[Any], first: int, run: list[Any]) -> tuple[int, int]:

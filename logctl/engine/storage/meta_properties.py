@@ -66,7 +66,7 @@ def read_identity(disk: Disk, path: str) -> Identity | None:
 def _identity(properties: Mapping[str, str]) -> Identity:
     missing = [name for name in ("version", "cluster.id", "node.id", "directory.id") if name not in properties]
     if missing:
-        raise ValueError(f"{', '.join(missing)} is missing")
+        raise ValueError(f"the file does not set {', '.join(missing)}")
     if properties["version"] != "1":
         raise ValueError(f"the file's version is {properties['version']}, but logctl reads only version 1")
     if not re.fullmatch(r"\d{1,9}", properties["node.id"], re.ASCII):

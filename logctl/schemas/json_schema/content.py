@@ -119,7 +119,8 @@ class ContentRules:
             return [Mismatch(f"ADDITIONAL_{noun}_REMOVED", path, problem)]
         if found and written.is_unconstrained:
             is_list = noun == "ITEMS" and not self.reader.named("prefixItems")
-            problem = f"{READER} restricts {'the' if is_list else 'additional'} {noun.lower()}, and {WRITER} does not"
+            restricted = "the items of the array" if is_list else f"additional {noun.lower()}"
+            problem = f"{READER} restricts {restricted}, and {WRITER} does not"
             return [Mismatch("SCHEMA_ADDED" if is_list else f"ADDITIONAL_{noun}_NARROWED", path, problem)]
         return found
 

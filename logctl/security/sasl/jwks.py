@@ -59,7 +59,7 @@ class ProviderKeys:
             document = json.loads(read_text(location)) if isinstance(location, str) else location.request({})
             self._keys, self.failure = _signing_keys(document), ""
         except (UsageError, ValueError) as error:
-            self.failure = f"the signing keys at {self._url} cannot be read: {error}"
+            self.failure = f"the identity provider's signing keys at {self._url} cannot be read: {error}"
         finally:
             self._read_s = time.monotonic()
 

@@ -58,7 +58,7 @@ class KerberosLogin:
             return KerberosDialogue(gssapi.SecurityContext(name=broker, creds=credentials, usage="initiate"))
         except GSSError as error:
             raise AccessDenied(
-                f"no Kerberos ticket for {self._service}/{host}: {_reason(error)}",
+                f"cannot get a Kerberos ticket for the service {self._service}/{host}: {_reason(error)}",
                 "run `kinit`, or name a keytab with sasl.kerberos.keytab; also check sasl.kerberos.service.name",
             ) from None
 

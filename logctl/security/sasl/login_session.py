@@ -79,7 +79,7 @@ class LoginSession:
             self.failure = "the listener does not offer the requested SASL mechanism"
             return False
         if self.user is not None and mechanism != self._mechanism:
-            self.failure = "re-authentication must use the mechanism of the first login"
+            self.failure = "re-authentication must use the mechanism of the connection's first login"
             return False
         self._mechanism = mechanism
         self._exchange = self.rules.mechanisms[mechanism]()
@@ -106,7 +106,7 @@ class LoginSession:
 
     def _begin_session(self, result: Authenticated, now_ms: int) -> None:
         if self.user not in (None, result.user):
-            raise self._refused("re-authentication must be by the user of the first login")
+            raise self._refused("re-authentication must be by the user of the connection's first login")
         if result.expires_ms is not None and result.expires_ms <= now_ms:
             raise self._refused("the token has expired")
         self.user, self.by_token, self._exchange = result.user, result.by_token, None

@@ -57,8 +57,8 @@ def with_listener(settings: Mapping[str, str], host: str | None, port: int | Non
         return {**settings, "listeners": str(RestListener(scheme, address, 8083 if port is None else port))}
     if host is not None or port is not None:
         raise UsageError(
-            "--host and --port cannot be combined with the setting listeners",
-            "leave out --host and --port, or remove listeners from the worker's settings",
+            "--host and --port cannot be combined with the worker setting 'listeners'",
+            "leave out --host and --port, or remove 'listeners' from the worker's settings",
         )
     return dict(settings)
 

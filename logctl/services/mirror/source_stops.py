@@ -137,7 +137,7 @@ def _skipped_to(position: CopyPosition, offset: int, epoch: int) -> CopyPosition
 
 
 def _named(partition: TopicPartition) -> str:
-    return f"partition {partition[1]} of {partition[0]}"
+    return f"partition {partition[1]} of topic {partition[0]}"
 
 
 def _offsets(first: int, end: int) -> str:

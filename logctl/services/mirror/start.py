@@ -53,9 +53,9 @@ def explained(error: LogctlError, mirror: str) -> LogctlError:
     elif error.kafka_name == "GROUP_AUTHORIZATION_FAILED" and group in error.message:
         error.hint = f"{grant} Read on group {group}"
     elif error.kafka_name == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED":
-        error.hint = f"{grant} Write on the transactional ids with the prefix {group}."
+        error.hint = f"{grant} Write on the transactional ids with the prefix '{group}.'"
     elif isinstance(error, AccessDenied) and topics in error.message:
-        error.hint = f"{grant} Create, Read, Write and DescribeConfigs on the topics with the prefix {topics}"
+        error.hint = f"{grant} Create, Read, Write and DescribeConfigs on the topics with the prefix '{topics}'"
     return error
 
 

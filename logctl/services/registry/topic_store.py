@@ -334,7 +334,7 @@ class TopicStore:
         self.election = result
         if result.error is not None:
             cause = self._explained(result.error).message
-            self._log_once("election", "warning", f"No registry instance can be elected to handle writes: {cause}")
+            self._log_once("election", "warning", f"No registry leader can be elected to handle writes: {cause}")
             if result.error.kafka_name == "INVALID_SESSION_TIMEOUT":
                 self._fail(OperationFailed(result.error.message, "choose a --session-timeout that the brokers allow"))
         elif result.leader is not None:
@@ -360,7 +360,7 @@ class TopicStore:
     async def begin(self) -> None:
         self.require_usable_topic()
         if not self.is_writer or self._lifetime.cancelled:
-            raise Retriable(Code.NO_WRITER, "This registry instance is not elected to handle writes")
+            raise Retriable(Code.NO_WRITER, "This registry instance is not the leader, and cannot handle writes")
         if self._writer is not None and self.has_taken_over and await self.refresh():
             return
         self._writer = None

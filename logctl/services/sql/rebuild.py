@@ -43,11 +43,11 @@ def replay_spans(cluster: Cluster, plan: QueryPlan, checkpoint: QueryCheckpoint,
     for (topic, number), progress in checkpoint.partitions.items():
         first, end = held[topic, number]
         if end < progress.offset:
-            raise _impossible(f"partition {number} of {topic} has lost the offsets {end} to {progress.offset - 1}")
+            raise _impossible(f"partition {number} of topic {topic} has lost offsets {end} to {progress.offset - 1}")
         if topic in streams and progress.replay_records and first > progress.replay_offset:
             raise _impossible(
-                f"the state depends on partition {number} of {topic} from offset {progress.replay_offset}, and "
-                f"retention or a trim has deleted the records before offset {first}"
+                f"the state depends on partition {number} of topic {topic} from offset {progress.replay_offset}, and "
+                f"retention or a DeleteRecords request has deleted the records before offset {first}"
             )
         if progress.replay_records and first < progress.offset:
             spans[topic, number] = max(first, progress.replay_offset), progress.offset
@@ -96,8 +96,8 @@ def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter
     for (topic, number), progress in checkpoint.partitions.items():
         if topic in streams and counts[topic, number] != progress.replay_records:
             raise _impossible(
-                f"the state depends on {progress.replay_records:,} records of partition {number} of {topic}, and "
-                f"compaction has left {counts[topic, number]:,} records"
+                f"the state depends on {progress.replay_records:,} records of partition {number} of topic {topic}, "
+                f"and compaction has left {counts[topic, number]:,} records"
             )
     found, wanted = parts.fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
     if found.table_rows != wanted.table_rows:

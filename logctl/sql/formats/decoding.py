@@ -279,7 +279,7 @@ class RowDecoder:
                 return reader.reason(marked.chunk, marked.row)
         if self._relation.timestamp_column is None:
             return "the record has no timestamp between the years 1970 and 9999"
-        return f"the column {self._relation.timestamp_column} has no time between the years 1970 and 9999"
+        return f"the TIMESTAMP column {self._relation.timestamp_column} has no time between the years 1970 and 9999"
 
 
 def _parsed_time(text: str, java_pattern: str | None) -> str:

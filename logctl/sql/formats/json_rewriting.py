@@ -104,7 +104,7 @@ def is_json(document: bytes) -> bool:
 
 def _parse(document: bytes) -> Any:
     if document.startswith(b"\0"):
-        raise ValueError("is not JSON; if it begins with a schema id, its format is AVRO, PROTOBUF or JSON_SR")
+        raise ValueError("is not JSON; if it begins with a schema id, use the format AVRO, PROTOBUF or JSON_SR")
     try:
         return _DECODER.decode(document.decode().removeprefix("\ufeff"))
     except UnicodeDecodeError:

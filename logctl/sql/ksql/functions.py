@@ -54,7 +54,7 @@ def call_function(
             return result
     given = ", ".join(ksql_type_name(argument.type) for argument in arguments)
     forms = " or ".join(f"{name}({', '.join(form.parameters.split())})" for form in FUNCTIONS[name])
-    note = " LITERAL is a string in single quotes." if "LITERAL" in forms else ""
+    note = " LITERAL stands for a constant string in single quotes." if "LITERAL" in forms else ""
     message = f"{name} does not take the argument types ({given})."
     raise refusal(node, message, f"Write {forms.replace('SAME', 'ANY')}.{note}")
 

@@ -160,7 +160,7 @@ class _StatementParser(SelectParser):
 
     def _column(self, kind: RelationKind) -> SqlColumn:
         if (self.word(), self.word(1)) == ("PRIMARY", "KEY"):
-            self.fail("PRIMARY KEY as a separate entry is not supported.", "Write PRIMARY KEY after the column's type.")
+            self.fail("PRIMARY KEY as a table constraint is not supported.", "Write PRIMARY KEY after a column's type.")
         name, type_ = self.expect_name("a column name"), self.expect_type()
         if self.word() in ("HEADER", "HEADERS", "NOT", "DEFAULT"):
             self.fail(f"{'NOT NULL' if self.word() == 'NOT' else self.word()} on a column is not supported.")

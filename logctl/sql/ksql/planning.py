@@ -98,7 +98,7 @@ def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
     if source.window_size_ms is not None and (keys := select.group_by or select.partition_by):
         clause = "GROUP BY" if select.group_by else "PARTITION BY"
         message = f"{clause} over {source.name}, which has windowed keys, is not supported."
-        raise refusal(keys[0], message, "Query the stream before windowing, or use a SELECT without EMIT.")
+        raise refusal(keys[0], message, "Query the original stream without windows, or use a SELECT without EMIT.")
 
 
 def _plan_groups(

@@ -41,8 +41,8 @@ def declared_relation(statement: CreateRelation, schemas: SqlSchemas | None) -> 
             raise refusal(position, message, hint)
     if not values:
         formats = ", ".join(SCHEMA_FORMATS)
-        hint = f"List the columns after {statement.name}. Only {formats} take columns from the schema registry."
-        raise refusal(position, f"{statement.name} has no value columns.", hint)
+        hint = f"List the columns after the name. Only the formats {formats} take columns from the schema registry."
+        raise refusal(position, f"The {statement.kind.lower()} {statement.name} has no value columns.", hint)
     if statement.kind == "TABLE" and not keys:
         hint = "Declare the records' key as a column, such as ID STRING PRIMARY KEY."
         raise refusal(position, f"The table {statement.name} has no PRIMARY KEY.", hint)
@@ -83,7 +83,7 @@ def check_relation(relation: SqlRelation, position: TextPosition) -> None:
     names = [column.name for column in relation.columns]
     if repeated := repeated_name(names):
         hint = "Rename one of the columns. Names must differ by more than case, also between key and value."
-        raise refusal(position, f"{relation.name} has two columns named {repeated}.", hint)
+        raise refusal(position, f"The {relation.kind.lower()} {relation.name} has two columns named {repeated}.", hint)
     if reserved := next((name for name in names if name.upper() in RESERVED_COLUMNS), None):
         raise refusal(position, f"{reserved} is reserved and cannot name a column.", "Rename or remove the column.")
     for column in relation.key_columns:

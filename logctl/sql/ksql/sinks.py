@@ -88,7 +88,7 @@ def with_existing_sink(
     selected = {column.name: column for column in columns}
     if selected.keys() != {column.name for column in target.columns}:
         wanted = ", ".join(column.name for column in target.columns)
-        message = f"The query gives the columns {', '.join(selected)}, but {target.name} has {wanted}."
+        message = f"The query gives the columns {', '.join(selected)}, but the stream {target.name} has {wanted}."
         raise refusal(position, message, "Select each column of the target stream, and name it with AS.")
     outputs = tuple(_fitted(selected[column.name], column.type) for column in target.columns)
     return plan._replace(sink=target, outputs=outputs)

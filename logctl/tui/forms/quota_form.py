@@ -69,7 +69,7 @@ class QuotaForm(HandMadeForm):
         about = "The quota's entity type. IP quotas limit only the connection rate."
         fields = [FormField("of", "Quota of", FieldKind.CHOICE, about, "", kinds)]
         for name, (label, _) in _ENTITIES.items():
-            about = f"Whom the quota applies to; {DEFAULT_ENTITY} means everyone without a quota of their own."
+            about = f"The entity that the quota limits; {DEFAULT_ENTITY} means each one without its own quota."
             fields.append(
                 FormField(
                     name,
@@ -110,7 +110,7 @@ class QuotaForm(HandMadeForm):
             )
         removed = self._removed(values)
         if removed and any(values[name] not in (None, self._given_limits.get(name)) for name in limits):
-            raise FieldProblem(removed[0], "one change cannot both remove and set limits: remove this limit first")
+            raise FieldProblem(removed[0], "one change cannot both remove and set limits: make two separate changes")
         if not removed and all(values[name] is None for name in limits):
             raise FieldProblem(limits[0], "enter a limit")
 

@@ -72,7 +72,7 @@ class ResetForm(HandMadeForm):
                 "topic",
                 COMMA_BEFORE_TOPIC,
             ),
-            FormField("target", "Move to", FieldKind.CHOICE, "Where the group continues to read.", options=_TARGETS),
+            FormField("target", "Move to", FieldKind.CHOICE, "The group's position after the reset.", options=_TARGETS),
             typed[0]._replace(note=_moment(values["time"])),
             *typed[1:],
             FormField("remove_members", "Remove members", FieldKind.SWITCH, _REMOVAL_HELP),
@@ -115,7 +115,7 @@ class ResetForm(HandMadeForm):
                 lines.append([(f"group {name} does not exist and will be created", WARNING)])
             elif is_live(state):
                 members = f"group {name} has {amount(len(state['members']), 'member')}"
-                removed = (f"{members}, removed first", WARNING)
+                removed = (f"{members}, removed before the reset", WARNING)
                 refused = (f"{members}: stop its consumers, or switch on 'Remove members'", ALERT)
                 lines.append([removed if unresolved.remove_members else refused])
         return lines + [[(doubt, WARNING)] for _, doubts in wanted.values() for doubt in doubts[:1]]

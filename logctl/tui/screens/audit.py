@@ -75,7 +75,7 @@ class AuditView(ResourceView):
     title = "Changes"
     local = True
     actions = (
-        Action("audit.show", "Steps and differences", _show, "enter", ONE),
+        Action("audit.show", "Show the plan's steps", _show, "enter", ONE),
         Action("audit.undo", "Undo", _undo, "u", ONE, ("audit", "undo")),
         Action("audit.resume", "Resume", _resume, "R", ONE, ("audit", "resume")),
     )

@@ -30,7 +30,7 @@ _POSITIONS = (
     "-1000         the last 1000 records",
     "beginning     the first records",
     "42            from this offset on, in every partition",
-    "10m ago       from this time on; other units: 30s, 2h",
+    "10m ago       from this time on; also 30s ago, 2h ago",
     "2026-01-31T12:00:00Z",
 )
 

@@ -14,6 +14,7 @@ from logctl.tui.widgets.styled import Line, labelled, wrapped
 
 _ARGUMENTS: Final = {"user": "user", "client-id": "client", "ip": "ip"}
 """Part of an entity -> the argument that names it; that of the default ends in `_defaults`."""
+_NOUNS: Final = {"client-id": "client id", "ip": "IP address"}
 
 
 QUOTAS: Final = optional_source("quotas", "DescribeClientQuotas", 10.0, "quota list")
@@ -50,7 +51,7 @@ def limits_of(quota: Item) -> list[tuple[str, Line]]:
 
 
 def _scope(quota: Item) -> str:
-    kinds = " and ".join(part["type"] for part in quota["entity"])
+    kinds = " and ".join(_NOUNS.get(part["type"], part["type"]) for part in quota["entity"])
     if any(part["name"] is None for part in quota["entity"]):
         return f"This default quota applies separately to each {kinds} that has no quota of its own."
     return f"All connections of this {kinds} share the limits; a broker slows down a client that exceeds them."

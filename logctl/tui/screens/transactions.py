@@ -83,7 +83,7 @@ def _to_abort(items: Sequence[Item]) -> Mapping[str, Any]:
     [item] = items[:1]
     if item["state"] != HANGS:
         raise UsageError(
-            f"transaction {item['name']} is not hanging: its coordinator still tracks it",
+            f"the transaction of transactional id {item['name']} is not hanging",
             "press ctrl+d to terminate the transaction",
         )
     return {"topic": item["topic"], "partition": item["partition"], "start_offset": item["start_offset"]}

@@ -400,7 +400,7 @@ def test_a_group_with_members_is_left_alone_and_they_are_named(logctl: Logctl, g
             refused = logctl("group", *change, "-y", code=1)
             assert f"group {group.name} is Stable, and must be empty; its members: desk on " in refused.err
         refused = logctl("group", "delete-offsets", group.name, "--topic", group.topic, "-y", code=1)
-        assert f"group {group.name} reads {group.topic}-0 (desk on " in refused.err
+        assert f"group {group.name} reads partition {group.topic}-0 (desk on " in refused.err
         every = logctl("group", "reset", "--all-groups", "--topic", group.topic, "--to-current", "--dry-run")
         assert f"group {group.name} is Stable, and must be empty; its members: desk on " in every.err
     assert group.committed.look() == {0: 5, 1: 5}

@@ -49,7 +49,7 @@ def test_where_the_preferred_replica_leads_there_is_nothing_to_elect(
     logctl: Logctl, topic: str, tmp_path: Path
 ) -> None:
     logctl("partition", "elect", "--preferred", topic)
-    so = f"{topic}:0 is led by the preferred replica already; nothing to do\n"
+    so = f"partition {topic}:0 is led by the preferred replica already; nothing to do\n"
     assert logctl("partition", "elect", "--preferred", f"{topic}:0").err == so
     apaches = ["--election-type", "PREFERRED", "--topic", topic, "--partition", "0"]
     assert logctl("partition", "elect", *apaches).err == so
@@ -57,7 +57,7 @@ def test_where_the_preferred_replica_leads_there_is_nothing_to_elect(
     file.write_text(json.dumps({"partitions": [{"topic": topic, "partition": 0}]}))
     assert logctl("partition", "elect", "--preferred", "--path-to-json-file", str(file)).err == so
     nobody = logctl("partition", "elect", "--unclean", f"{topic}:0")
-    assert nobody.err == f"{topic}:0 has a leader already; nothing to do\n"
+    assert nobody.err == f"partition {topic}:0 has a leader already; nothing to do\n"
 
 
 def test_what_cannot_be_meant_is_refused(logctl: Logctl, topic: str) -> None:

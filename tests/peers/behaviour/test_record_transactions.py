@@ -65,7 +65,7 @@ LINES = [f"{number}:{number:0100}" for number in range(20_000)]
 
 def test_the_input_is_committed_in_all_partitions(target: Target) -> None:
     summary = target.produce("\n".join(LINES), "-K", ":")
-    assert f"20,000 records committed in {target.name} (partition 0: offsets 0 to " in summary
+    assert f"20,000 records committed in topic {target.name} (partition 0: offsets 0 to " in summary
     target.await_state("CompleteCommit")
     assert target.values() == [line.partition(":")[2] for line in LINES]
 
@@ -79,7 +79,7 @@ def test_the_input_is_committed_in_all_partitions(target: Target) -> None:
 def test_a_bad_last_line_aborts_the_records_before_it(target: Target, last: str, code: int, message: str) -> None:
     errors = target.produce("\n".join([*LINES, last]), "-K", ":", "-p", "0", code=code)
     assert message in errors
-    assert f"the transaction was aborted: no record was committed in {target.name}" in errors
+    assert f"the transaction was aborted: no record was committed in topic {target.name}" in errors
     target.await_state("CompleteAbort")
     assert target.values("read_uncommitted")
     assert target.values() == []

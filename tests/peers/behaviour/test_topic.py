@@ -275,7 +275,7 @@ def test_records_are_trimmed_before_an_offset(logctl: Logctl, fresh: Fresh, refe
     logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "-y")
     assert start_of(reference, name) == 4
     so = logctl("topic", "trim", f"{name}:0", "--before-offset", "4", "-y")
-    assert so.err == f"{name}:0 already starts at offset 4; nothing to do\n"
+    assert so.err == f"partition {name}:0 already starts at offset 4; nothing to do\n"
     beyond = logctl("topic", "trim", name, "--before-offset", "4", "-y", code=1)
     assert f"{name}:1 ends at offset 0, so it cannot be trimmed to offset 4" in beyond.err
 
@@ -296,7 +296,7 @@ def test_records_are_trimmed_before_a_moment_or_altogether(
     logctl("topic", "trim", name, "--before", "2h", "-y")
     assert start_of(reference, name) == 3
     whole = logctl("topic", "trim", name, "--to-latest", "-y")
-    assert f"warning: every record of {name}:0 will be deleted" in whole.err
+    assert f"warning: every record of partition {name}:0 will be deleted" in whole.err
     assert start_of(reference, name) == 6
     fill(logctl, name, 1)
     assert logctl("record", "consume", name, "--from", "beginning", "-n", "1").out == "record 0\n"

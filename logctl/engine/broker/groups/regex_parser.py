@@ -323,7 +323,7 @@ class _Reader:
         if last == "\\":
             last = self.escaped_character(self.next())
         if last < first:
-            raise InvalidPattern(f"range {first}-{last} runs backwards")
+            raise InvalidPattern(f"the character range {first}-{last} is in descending order")
         cases = self.alphabet | {character.swapcase() for character in self.alphabet if character.isascii()}
         return frozenset(character for character in cases if first <= character <= last)
 

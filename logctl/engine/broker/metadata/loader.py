@@ -257,7 +257,9 @@ def _check_reach(
     if bases and bases[0] > reached:
         lost = f" ({broken[0][0].file_name}: {broken[0][1]})" if broken else ""
         raise OperationFailed(
-            f"{path} begins at offset {bases[0]}, and has no readable snapshot of the earlier records{lost}", _HINT
+            f"the metadata log {path} begins at offset {bases[0]}, and has no readable snapshot of the earlier "
+            f"records{lost}",
+            _HINT,
         )
     if not bases and not snapshot and broken:
         raise OperationFailed(f"{path}/{broken[0][0].file_name} cannot be used: {broken[0][1]}", _HINT)

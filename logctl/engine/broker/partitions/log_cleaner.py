@@ -372,7 +372,7 @@ class LogCleaner:
         self._due_ms = self._all_due_ms = now_ms
         sizes = f"from {stats.before_bytes} to {stats.after_bytes} bytes"
         self._log_event(
-            "compaction", f"{task.log.name} is compacted up to offset {end_offset}: {sizes} in {took_ms} ms"
+            "compaction", f"Partition {task.log.name} is compacted up to offset {end_offset}: {sizes} in {took_ms} ms"
         )
 
     def _fail(self, task: CleaningTask, problem: DiskFault | WireError, now_ms: int) -> None:

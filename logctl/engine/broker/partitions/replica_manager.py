@@ -310,7 +310,8 @@ class ReplicaManager:
         self.unreported[key] = LOST_DIRECTORY
         self._log_event(
             "recovery",
-            f"{location.place.folder} has lost data: this replica cannot lead until it is copied from another replica",
+            f"This node's replica of {location.place.folder} has lost data, and cannot lead until it is copied from "
+            "another replica",
         )
 
     def _open_log(self, replica: Replica) -> Log:
@@ -341,7 +342,7 @@ class ReplicaManager:
             raise WireError(errors.KAFKA_STORAGE_ERROR, fault.message) from fault
 
     def _refuse(self, location: ReplicaLocation, fault: DiskFault) -> None:
-        self._log_event("disk", f"{location.place.folder} is not served: {fault.message}. {fault.hint}")
+        self._log_event("disk", f"Partition {location.place.folder} is not served: {fault.message}. {fault.hint}")
         self.fail(location.directory, fault)
 
     def _adopt(self, location: ReplicaLocation, partition: PartitionRegistration) -> None:

@@ -402,7 +402,8 @@ class Fetcher:
         except WireError as error:
             replica = copied.replica
             self._node.log_event(
-                f"{replica.topic}-{replica.partition} cannot append records from leader {self.leader_id}: {error}"
+                f"The follower of {replica.topic}-{replica.partition} cannot append records from leader "
+                f"{self.leader_id}: {error}"
             )
             self._pause_one(copied, now_ms)
 
@@ -478,8 +479,8 @@ class Fetcher:
         self._cut.append(replica)
         name = f"{replica.topic}-{replica.partition}"
         self._node.log_event(
-            f"{name} restarts at offset {offset}, the log start offset of leader {self.leader_id}: this follower's "
-            "log was emptied"
+            f"Replication of {name} restarts at offset {offset}, the log start offset of leader {self.leader_id}: "
+            "this follower's log was emptied"
         )
 
 

@@ -131,7 +131,8 @@ class FollowerRestart:
         replication.after_cuts([replica])
         partition.restart_fault.succeeded()
         partition.tier.log_event(
-            f"{partition.key.name} restarts at offset {part.end_offset}: the earlier records are in remote storage"
+            f"Replication of {partition.key.name} restarts at offset {part.end_offset}: the earlier records are in "
+            "remote storage"
         )
 
     def _failed(self, error: LogctlError) -> None:

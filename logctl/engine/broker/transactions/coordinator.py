@@ -235,7 +235,7 @@ class TransactionCoordinator(CoordinatorRuntime["TransactionShard"]):
         for transaction in shard.timed_out(result.now_ms):
             shard.abort(result, transaction)
             self._log_event(
-                f"Aborting the transaction of {transaction.transactional_id!r}: "
+                f"Aborting the transaction of transactional id {transaction.transactional_id!r}: "
                 f"it has been open for longer than its timeout of {transaction.timeout_ms} ms"
             )
 

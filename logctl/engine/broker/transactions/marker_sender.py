@@ -126,8 +126,9 @@ class MarkerSender:
             delivery.report_ms = None
             self._broker.log_event(
                 "transactions",
-                f"The transaction of {delivery.transactional_id!r} cannot be completed until its marker is written to "
-                f"{partition[0]}-{partition[1]}. The last attempt failed with {errors.describe(code).name}",
+                f"The transaction of transactional id {delivery.transactional_id!r} cannot be completed until its "
+                f"marker is written to {partition[0]}-{partition[1]}. The last attempt failed with "
+                f"{errors.describe(code).name}",
             )
 
 
