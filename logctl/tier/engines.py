@@ -136,7 +136,7 @@ def _place(url: StoreUrl) -> str:
 def _without_store() -> TierObstacle:
     return TierObstacle(
         "the node's settings name no remote store, or have tiered storage switched off",
-        f"set {URL_SETTING} to the store that holds the records",
+        f"set {URL_SETTING} to the store that holds the records, with tiered storage switched on",
     )
 
 

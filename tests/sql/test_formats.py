@@ -85,7 +85,7 @@ def test_a_json_value_is_converted_exactly_or_its_record_is_counted(database, co
         (b"null", "the value is not a JSON object"),
         (b'{"b": "\xff"}', "the value is not UTF-8"),
         (b"[" * 100_000, "the value is nested too deeply"),
-        (b'{"a": "secret"}', "the value has a string in the field A that INTEGER cannot hold exactly"),
+        (b'{"a": "secret"}', "the value has a string in the field A, which does not fit the declared type INTEGER"),
         (b"\0\0{}", "the value is not JSON; if it begins with a schema id, use the format AVRO, PROTOBUF or JSON_SR"),
     ],
     ids=lambda value: repr(value[:20]),

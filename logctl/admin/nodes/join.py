@@ -87,7 +87,7 @@ def ask_to_join(cluster: Cluster, deadline: Deadline) -> JoinInfo:
     if not listeners or metadata.cluster_id is None:
         raise OperationFailed(
             "this cluster does not report the addresses of its voters",
-            "write a settings file for the node, and run `logctl node start --config FILE`",
+            "set controller.quorum.bootstrap.servers in a settings file, and run `logctl node start --config FILE`",
         )
     try:
         fenced = frozenset(fenced_brokers(cluster, deadline))

@@ -26,7 +26,7 @@ from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 
 _ON_MACHINES: Final = TierObstacle(
     "Apache Kafka needs Aiven's tiered storage plugin, which logctl does not install on other machines",
-    f"unpack the plugin on each machine, and set {PLUGIN_PATH}=DIR/* in the node's settings file",
+    f"unpack the plugin into a folder DIR on each machine, and set {PLUGIN_PATH}=DIR/* in the node's settings file",
 )
 
 

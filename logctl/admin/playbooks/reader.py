@@ -371,7 +371,8 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
 
 def _question(field: PlaybookField, scope: _Scope) -> SqlQuestion:
     if ROWS in scope.names:
-        field.refuse(f"variable {ROWS} is already defined", f"rename the variable: {ROWS} holds the result of `sql`")
+        hint = f"rename the variable: the name `{ROWS}` is reserved for the result of the step's `sql` query"
+        field.refuse(f"variable {ROWS} is already defined", hint)
     text = _text(field, scope)
     try:
         return read_question(text)

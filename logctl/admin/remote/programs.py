@@ -317,7 +317,8 @@ def replace_program(
     try:
         data = None if source is None else read_file(source, ARTIFACT_MAX_BYTES)
     except OSError as error:
-        raise UsageError(f"{source} cannot be read: {error.strerror}", "run `logctl node upgrade` again") from None
+        hint = "make the file readable, and run `logctl node upgrade` again"
+        raise UsageError(f"the new executable {source} cannot be read: {error.strerror}", hint) from None
     if data is not None and digest_of(data) != wanted.executable:
         raise StalePlan(f"{source} has changed since the upgrade was planned", "run `logctl node upgrade` again")
     return {} if dry else _replacing(cluster, wanted, data, arguments, deadline)

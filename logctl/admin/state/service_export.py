@@ -28,7 +28,7 @@ def export_schemas(cluster: Cluster, scope: OwnerScope, deadline: Deadline, expo
             latest[name], levels[name] = entry, registry.level(name)
         deadline.renew()
     if with_rules := [name for name, entry in latest.items() if entry.source.extras]:
-        exported.left_out.append(f"the metadata and rule sets of subject {listed(with_rules, 10)} are not exported")
+        exported.left_out.append(f"subjects whose metadata and rule sets are not exported: {listed(with_rules, 10)}")
     level = registry.level(None) if scope.schemas == ("*",) else None
     subjects = [_subject_document(entry, levels[name], latest) for name, entry in latest.items()]
     return {**({"registry": {"compatibility": level}} if level else {}), "schemas": subjects}

@@ -91,7 +91,8 @@ class DocumentRewriter:
         if isinstance(value, str | bool) and not column_type.is_nested:
             with suppress(ValueError, OverflowError, InvalidOperation):
                 return _quoted(_scalar(str(value), column_type))
-        raise ValueError(f"has {_kind(value)} in the field {'.'.join(path)} that {column_type} cannot hold exactly")
+        field = ".".join(path)
+        raise ValueError(f"has {_kind(value)} in the field {field}, which does not fit the declared type {column_type}")
 
 
 def is_json(document: bytes) -> bool:

@@ -128,7 +128,7 @@ class CoordinatorPartition(Generic[ShardType]):
             try:
                 self.shard.replay_record(record.key, record.value, now_ms, producer_id)
             except (MalformedMessage, ValueError) as error:
-                self._log_event(f"{self.name}: skipped the record at offset {record.offset}: {error}")
+                self._log_event(f"{self.name}: the coordinator skipped the record at offset {record.offset}: {error}")
 
     def _begin(self, now_ms: int) -> None:
         self.loading = False
