@@ -189,7 +189,7 @@ def diff(
     from logctl.client.configs import describe_each
 
     named = _selected(**selection)
-    entities = named.found(session) if named.every is None else ()
+    entities = named.found(session) if named.every is None else []
     elsewhere = to_context is not None or to_bootstrap is not None
     if not (1 if elsewhere else 2) <= len(entities) <= 2:
         raise UsageError(
