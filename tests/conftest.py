@@ -42,11 +42,22 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "on_both: runs on a logctl node and on Apache Kafka unless --engine names one")
     config.addinivalue_line("markers", "needs(feature, ...): only for clients that do not lack these")
     config.addinivalue_line("markers", "clusters(name, ...): the test runs on these clusters only")
-    gc.set_threshold(50_000)  # a full collection visits the objects of all collected tests, for 0.4 s
+    gc.set_threshold(50_000)
     # A shell starts background jobs with SIGINT ignored. The commands that tests stop with Ctrl-C would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     config.add_cleanup(_HOMES.cleanup)
     _use_new_home()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Modules and test items stay until the end, and each full garbage collection would visit them for 0.4 s."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 class Folder(pytest.Package):

@@ -80,6 +80,20 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return None
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(
+    collector: pytest.Collector,
+) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    """Each worker starts collecting at another folder. In a new checkout a file is then compiled by one worker, and
+    the other workers read the cached result."""
+    report = yield
+    worker = getattr(collector.config, "workerinput", None)
+    if worker is not None and collector.path == collector.config.rootpath / "tests":
+        start = len(report.result) * int(worker["workerid"].removeprefix("gw")) // worker["workercount"]
+        report.result = report.result[start:] + report.result[:start]
+    return report
+
+
 def pytest_itemcollected(item: pytest.Item) -> None:
     marks = _marks(item)
     if item.nodeid.startswith(INTEGRATION_FOLDERS) or marks & {"java", "smoke"}:
@@ -94,7 +108,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if wants_quick or config.option.rest:
         config.hook.pytest_deselected(items=[item for item in items if _is_quick(item) != wants_quick])
         items[:] = [item for item in items if _is_quick(item) == wants_quick]
-    items.sort(key=lambda item: not item.nodeid.startswith(LONGEST_FILES))
+    items.sort(key=lambda item: (not item.nodeid.startswith(LONGEST_FILES), item.nodeid.split("/")[:2]))
 
 
 def _is_quick(item: pytest.Item) -> bool:
