@@ -135,7 +135,7 @@ def _deletion_line(cluster: Cluster, topic: str, limits: Mapping[str, int], dead
     held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk, and an unreported size in remote storage"
     if not (records := sum(cut.offset - cut.first for cut in cuts.values())):
         return f"{held}; the new retention deletes nothing now"
-    deleted = f"up to {counted(records, 'record')} are deleted in whole segments"
+    deleted = f"up to {counted(records, 'record')} {'is' if records == 1 else 'are'} deleted in whole segments"
     return f"{held}; {deleted}; {_readers_text(cluster, cuts, deadline)}"
 
 

@@ -318,7 +318,7 @@ def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str
     secrets = {one.name: one for one in playbook.parameters if one.type == SECRET and record.parameters[one.name]}
     if others := sorted(given.keys() - secrets.keys()):
         raise UsageError(
-            f"{others[0]} is not a secret parameter of playbook run {record.run_id}",
+            f"{others[0]!r} is not a secret parameter of playbook run {record.run_id}",
             "pass only secret parameters; the other parameters keep the values that the run started with",
         )
     values = dict(record.parameters)

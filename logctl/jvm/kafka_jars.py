@@ -27,7 +27,7 @@ VERSION: Final = "4.4.0"
 LOG4J: Final = "2.25.4"
 """Kafka's jars name the logging facade only; the binding that its distribution adds is named in our pom."""
 
-_WITHOUT_MAVEN: Final = "unpack an Apache Kafka distribution and pass --kafka-home DIR"
+_WITHOUT_MAVEN: Final = "unpack an Apache Kafka distribution and pass its folder with --kafka-home"
 _VERSION: Final = re.compile(r"\d+\.\d+\.\d+")
 
 

@@ -129,7 +129,10 @@ def forget(folder: Path, node_id: int) -> None:
         except FileNotFoundError:
             continue
         except (OSError, ValueError) as problem:
-            raise OperationFailed(f"{path} cannot be read: {problem!r}", "restore the file from a backup") from None
+            raise OperationFailed(
+                f"{path} cannot be read: {problem!r}",
+                "restore the file from a backup; it lists the nodes of this data folder",
+            ) from None
         document[nodes] = [one for one in document[nodes] if one["node_id"] != node_id]
         _write(path, document)
     forget_node(folder, node_id)

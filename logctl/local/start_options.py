@@ -139,7 +139,7 @@ def save(folder: Path, options: StartOptions) -> None:
         folder.mkdir(parents=True, exist_ok=True)
         write_private(path, json.dumps(said, indent=2) + "\n")
     except OSError as error:
-        raise OperationFailed(f"{path} cannot be written: {error.strerror}") from error
+        raise OperationFailed(f"cannot save the nodes' start options in {path}: {error.strerror}") from error
 
 
 def forget_node(folder: Path, node_id: int) -> None:

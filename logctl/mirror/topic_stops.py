@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from logctl.errors import AccessDenied, LogctlError
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
+
+_EXCLUDE: Final = "leave the topic out with `logctl mirror run --exclude`"
 
 
 def refused(error: LogctlError, right: str, topic: str, side: str = "target") -> PartitionStop:
@@ -11,11 +15,11 @@ def refused(error: LogctlError, right: str, topic: str, side: str = "target") ->
     if isinstance(error, AccessDenied):
         advice = f"grant the mirror's user {right} on topic {topic} on the {side}"
         return PartitionStop(StopCause.NOT_AUTHORIZED, error.message, advice)
-    advice = "fix the cause of this error, or leave the topic out with --exclude; the mirror tries again"
+    advice = f"fix the cause of this error, or {_EXCLUDE}; the mirror tries again"
     if error.kafka_name == "INVALID_REPLICATION_FACTOR":
         advice = "start the missing brokers of the target, or give a lower --replication-factor"
     elif right == "Create":
-        advice = f"create topic {topic} on the target yourself, or leave it out with --exclude"
+        advice = f"create topic {topic} on the target yourself, or {_EXCLUDE}"
     return PartitionStop(StopCause.TARGET_UNSUITABLE, error.message, advice)
 
 
@@ -24,7 +28,7 @@ def name_too_long(topic: str, target_topic: str) -> PartitionStop:
         StopCause.TARGET_UNSUITABLE,
         f"with --prefix, topic {topic} would get a name of {len(target_topic)} characters on the target; Kafka's "
         "limit is 249",
-        "leave the topic out with --exclude, and copy it with a mirror that has a shorter --source-alias or no prefix",
+        f"{_EXCLUDE}, and copy it with a mirror that has a shorter --source-alias or no prefix",
     )
 
 
@@ -32,7 +36,7 @@ def loop(topic: str, mirror: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
         f"mirror {mirror} copies topic {topic} in the other direction, so copying it back would be a loop",
-        f"run `logctl mirror failover {mirror}` on the source first, or leave the topic out with --exclude",
+        f"run `logctl mirror failover {mirror}` on the source first, or {_EXCLUDE}",
     )
 
 
@@ -83,6 +87,6 @@ def target_deleted(topic: str, target_topic: str, source_id: bytes, deleted_id: 
     return PartitionStop(
         StopCause.TARGET_RECREATED,
         f"topic {target_topic} was deleted on the target after records were copied",
-        f"run `logctl mirror resume {topic}` to create the topic and copy it again, or leave it out with --exclude",
+        f"run `logctl mirror resume {topic}` to create the topic and copy it again, or {_EXCLUDE}",
         CopyPosition(source_id, deleted_id, 0, 0),
     )

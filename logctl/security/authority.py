@@ -177,7 +177,7 @@ def _make(folder: Path) -> None:
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     except OSError as error:
-        raise OperationFailed(f"{folder} cannot be created: {error.strerror}") from None
+        raise OperationFailed(f"the certificate folder {folder} cannot be created: {error.strerror}") from None
 
 
 def _write(path: Path, data: bytes, mode: int = 0o600) -> None:
@@ -189,7 +189,7 @@ def _write(path: Path, data: bytes, mode: int = 0o600) -> None:
             file.write(data)
         partial.replace(path)
     except OSError as error:
-        raise OperationFailed(f"{path} cannot be written: {error.strerror}") from None
+        raise OperationFailed(f"the certificate or key file {path} cannot be written: {error.strerror}") from None
 
 
 def host_names(certificate: x509.Certificate) -> tuple[str, ...]:
@@ -205,7 +205,8 @@ def found_in(path: Path) -> FoundCertificate:
     try:
         certificate = x509.load_pem_x509_certificate(read_file(path, KEYS_MAX_BYTES))
     except OSError as error:
-        raise UsageError(f"{path} cannot be read: {(error.strerror or str(error)).lower()}") from None
+        reason = (error.strerror or str(error)).lower()
+        raise UsageError(f"the certificate file {path} cannot be read: {reason}") from None
     except ValueError:
         raise UsageError(f"{path} has no certificate in PEM format") from None
     return FoundCertificate(

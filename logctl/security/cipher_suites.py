@@ -24,7 +24,7 @@ def restrict(context: ssl.SSLContext, suites: Sequence[str]) -> None:
     has_1_2 = bool(of_1_2) and context.minimum_version != ssl.TLSVersion.TLSv1_3
     has_1_3 = not _OF_TLS_1_3.isdisjoint(suites) and context.maximum_version != ssl.TLSVersion.TLSv1_2
     if not has_1_2 and not has_1_3:
-        hint = f"for example {_PREFERRED},TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"
+        hint = f"name available suites, for example {_PREFERRED},TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"
         raise UsageError("ssl.cipher.suites names no suite that is available with ssl.enabled.protocols", hint)
     if has_1_3 and _PREFERRED not in suites:
         hint = f"add {_PREFERRED} to ssl.cipher.suites, or set ssl.enabled.protocols=TLSv1.2"

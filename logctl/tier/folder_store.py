@@ -115,7 +115,8 @@ class FolderStore:
             if isinstance(error, FileNotFoundError) and key is not None:
                 raise ObjectMissing(self.url, key) from None
             hint = "Check the folder's permissions and the free space of its volume"
-            raise StoreFault(f"{error.filename or self._root} cannot be {verb}: {error.strerror}", hint) from None
+            message = f"The tiered storage path {error.filename or self._root} cannot be {verb}: {error.strerror}"
+            raise StoreFault(message, hint) from None
 
 
 def _create(path: Path, folders: Sequence[Path]) -> BinaryIO:

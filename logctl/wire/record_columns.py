@@ -225,7 +225,7 @@ def _walk(data: bytes, count: int) -> Numbers:
     if at > len(data):
         raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete")
     if at < len(data):
-        raise InvalidRecord(f"The batch is malformed: {len(data) - at} extra bytes follow its {count} records")
+        raise InvalidRecord(f"The batch is malformed: {len(data) - at} extra bytes follow its records (count: {count})")
     return np.array(found)
 
 

@@ -378,7 +378,7 @@ def _iter_raw(header: BatchHeader, batch: Buffer, limit_bytes: int) -> Iterator[
         raise InvalidRecord("The record batch is truncated or malformed: a record is incomplete") from None
     if position != len(data):
         raise InvalidRecord(
-            f"The batch is malformed: {len(data) - position} extra bytes follow its {header.count} records"
+            f"The batch is malformed: {len(data) - position} extra bytes follow its records (count: {header.count})"
         )
 
 

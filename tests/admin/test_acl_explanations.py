@@ -82,7 +82,8 @@ def test_settings_that_are_not_shown_leave_it_open() -> None:
     found = explain([], READ, hidden)
     assert found.allowed is None
     assert "depends on the broker setting allow.everyone.if.no.acl.found" in found.reason
-    assert "unless the principal is one of super.users" in explain([rule("deny all *")], READ, hidden).reason
+    denial = explain([rule("deny all *")], READ, hidden).reason
+    assert "unless the principal is listed in the broker setting super.users" in denial
     assert explain([rule("allow all *")], READ, hidden).allowed
 
 

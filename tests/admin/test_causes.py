@@ -291,9 +291,9 @@ def test_a_volume_below_the_threshold_is_forecast_and_limited_without_a_deletion
     evidence = sampled(*growing(100 * MIB))
     [cause] = causes(**evidence, retention=RULES)
     assert cause["title"] == "Disk full in 42 min (broker 1)"
-    assert cause["detail"] == "orders grows by 20.0 MiB/s; 49.7 GiB free"
+    assert cause["detail"] == "topic orders grows by 20.0 MiB/s; 49.7 GiB free"
     assert commands(cause)[0] == "config set retention.bytes=35800MiB --topic orders"
-    assert labels(cause)[0] == "limit orders to 35.0 GiB per partition (deletes nothing now)"
+    assert labels(cause)[0] == "limit topic orders to 35.0 GiB per partition (deletes nothing now)"
     assert verdict(judge(evidence["view"])) == "healthy"
 
 
@@ -308,7 +308,7 @@ def test_a_volume_below_the_threshold_is_forecast_and_limited_without_a_deletion
 )
 def test_the_forecast_follows_the_newest_rate(steps, rate):
     [cause] = causes(**sampled(*stepping(*steps)), retention=RULES)
-    assert cause["detail"].startswith(f"orders grows by {rate}")
+    assert cause["detail"].startswith(f"topic orders grows by {rate}")
 
 
 @pytest.mark.parametrize(("quota", "is_offered"), [(None, True), (GIB, True), (20 * MIB, False)])

@@ -118,7 +118,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         with_partition(partition(isr=(1,)), min_isr={"orders": 2}),
         "critical",
         "topic orders",
-        "1 of 1 partition with fewer replicas in sync than min.insync.replicas, which refuse writes with acks=all: 0",
+        "1 of 1 partition with fewer replicas in sync than min.insync.replicas (writes with acks=all fail): 0",
     ),
     (
         "at-min-isr",
@@ -132,7 +132,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         with_partition(partition(leader=2)),
         "info",
         "broker 1",
-        "leads 0 of the 1 partitions for which it is the preferred leader and in sync",
+        "leads 0 of 1 partition for which it is the preferred leader and in sync",
     ),
     ("controller", changed(quorum=QUORUM._replace(leader_id=None)), "critical", "cluster", "no active controller"),
     (
@@ -266,7 +266,7 @@ FOUND: list[tuple[str, ClusterView, str, str, str]] = [
         changed(coordinator_faults={"not loaded on broker 2": [0, 7]}),
         "critical",
         "topic __consumer_offsets",
-        "2 partitions not loaded on broker 2, whose groups have no coordinator: 0, 7",
+        "2 partitions not loaded on broker 2 (some groups have no coordinator): 0, 7",
     ),
     (
         "open-listeners",

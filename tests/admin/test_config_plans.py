@@ -138,7 +138,7 @@ def test_entries_are_added_by_the_cluster_and_their_outcome_is_foreseen() -> Non
     assert step.undo is not None
     assert step.undo.arguments["changes"] == {"cleanup.policy": None}
     assert operation.plan(with_topics(orders=policy("compact,delete"))).notes == (
-        "compact, delete is already in cleanup.policy on topic orders",
+        "cleanup.policy on topic orders already contains compact, delete",
     )
 
 

@@ -79,7 +79,7 @@ def test_without_a_leader_no_node_joins() -> None:
 
 def test_ids_in_use_are_refused_and_that_of_a_broker_that_has_gone_is_not() -> None:
     for node, role in ((2, "a voter"), (4, "a running broker")):
-        with pytest.raises(Declined, match=f"node {node} is {role}") as refused:
+        with pytest.raises(Declined, match=f"node {node} is already {role}") as refused:
             welcome().refuse_taken(node)
         assert refused.value.hint.endswith("the free id 8")
     welcome().refuse_taken(7)

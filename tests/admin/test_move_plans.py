@@ -239,7 +239,7 @@ def test_a_goal_that_cannot_be_is_refused(arguments, message):
 def test_a_file_that_is_out_of_date_is_refused(tmp_path, encoding):
     text = '{"partitions": [\r\n{"topic": "a", "partition": 0, "replicas": [1, 3], "from": [2, 3]}]} \r\n'
     (tmp_path / "moves").write_text(text, encoding=encoding)
-    with pytest.raises(StalePlan, match="a:0 was expected on brokers 2,3, but is on brokers 1,2"):
+    with pytest.raises(StalePlan, match="a:0 was expected to have the replica list 2,3, but has 1,2"):
         execute(snapshot(), file=str(tmp_path / "moves"))
 
 

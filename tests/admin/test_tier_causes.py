@@ -143,7 +143,7 @@ def test_local_retention_bounds_the_forecast():
 )
 def test_without_uploads_nothing_bounds_the_disk_and_no_retention_is_offered(local, first):
     [cause] = filling(retention_bytes=12 * GIB, **local)
-    assert "its uploads" in cause["detail"]
+    assert "uploads of topic orders" in cause["detail"]
     assert commands(cause)[0] == first
     assert not any("retention" in command for command in commands(cause))
 

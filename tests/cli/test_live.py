@@ -82,7 +82,7 @@ def test_a_line_is_sent_when_it_is_there_and_not_when_the_batch_is_full(
         writer.stdin.flush()
         wait_until(lambda: logctl("record", "consume", topic).out == "first\n", "the first line")
         _, err = writer.communicate(b"second\n", timeout=30)
-    assert err == f"2 records acknowledged in {topic} (partition 0: offsets 0 to 1)\n".encode()
+    assert err == f"2 records acknowledged in topic {topic} (partition 0: offsets 0 to 1)\n".encode()
 
 
 # -- being interrupted -------------------------------------------------------------------------------------------------
@@ -98,7 +98,7 @@ def test_ctrl_c_sends_what_was_read_in_whole_lines_and_is_reported(logctl: Logct
         _, err = writer.communicate(timeout=30)
     assert err.decode().splitlines() == [
         "interrupted: waiting for pending records to be acknowledged; Ctrl-C again to stop",
-        f"2 records acknowledged in {topic} (partition 0: offsets 0 to 1)",
+        f"2 records acknowledged in topic {topic} (partition 0: offsets 0 to 1)",
     ]
     assert writer.returncode == 130
     assert logctl("record", "consume", topic).out == "a\nb\n"
@@ -235,7 +235,7 @@ def test_kills_of_a_node_cause_neither_lost_nor_duplicate_records(
             node.start()
             seen += reader.stdout.readlines()
             _, said = writer.communicate(timeout=120)
-        assert said.decode().startswith(f"{total:,} records acknowledged in orders")
+        assert said.decode().startswith(f"{total:,} records acknowledged in topic orders")
         expected = {f"{number}\n" for number in range(total)}
         assert len(seen) == total
         assert {line.decode() for line in seen} == expected

@@ -174,7 +174,7 @@ def test_a_directory_of_its_own_gets_settings_that_it_can_be_started_with(
 
 
 def test_who_may_not_join_leaves_no_trace(folder: Path, own: Callable[..., CommandResult], tmp_path: Path) -> None:
-    assert "node 2 is a voter of this cluster" in own("other", "--node-id", "2", code=5).err
+    assert "node 2 is already a voter of this cluster" in own("other", "--node-id", "2", code=5).err
     (tmp_path / "strange").mkdir()
     (tmp_path / "strange" / "meta.properties").write_text("version=1\ncluster.id=another\nnode.id=4\n")
     assert "belongs to cluster another, but the connected cluster is" in own("strange", code=5).err

@@ -35,7 +35,7 @@ def test_lines_go_in_and_come_out(logctl: Logctl, topic: str) -> None:
     assert logctl("record", "produce", topic, stdin="one\n\nthree") == (
         0,
         "",
-        f"3 records acknowledged in {topic} (partition 0: offsets 0 to 2)\n",
+        f"3 records acknowledged in topic {topic} (partition 0: offsets 0 to 2)\n",
     )
     assert logctl("record", "consume", topic) == (0, "one\n\nthree\n", "")
 
@@ -73,7 +73,7 @@ def test_every_kind_of_acknowledgement(logctl: Logctl, topic: str, acks: str, sa
 def test_more_than_a_batch_can_hold_arrives_once_and_in_order(logctl: Logctl, topic: str, tmp_path: Path) -> None:
     (tmp_path / "many").write_text(lines(f"{number:0100}" for number in range(30_000)))  # type: ignore[arg-type]
     done = logctl("record", "produce", topic, str(tmp_path / "many"))
-    assert done.err == f"30,000 records acknowledged in {topic} (partition 0: offsets 0 to 29999)\n"
+    assert done.err == f"30,000 records acknowledged in topic {topic} (partition 0: offsets 0 to 29999)\n"
     assert logctl("record", "consume", topic).out == (tmp_path / "many").read_text()
 
 
@@ -91,7 +91,7 @@ def test_keys_go_where_the_java_client_puts_them(logctl: Logctl, name: str, boot
 def test_a_key_headers_and_a_partition_for_all(logctl: Logctl, name: str, bootstrap: str) -> None:
     make_topic(logctl, name, "--partitions", "3")
     done = logctl("record", "produce", name, "-k", "key", "-H", "a=1", "--header", "b=", "-p", "2", stdin="x\ny\n")
-    assert done.err == f"2 records acknowledged in {name} (partition 2: offsets 0 to 1)\n"
+    assert done.err == f"2 records acknowledged in topic {name} (partition 2: offsets 0 to 1)\n"
     assert kcat("-C", "-b", bootstrap, "-t", name, "-e", "-q", "-f", "%p %o %k %s %h\n") == (
         "2 0 key x a=1,b=\n2 1 key y a=1,b=\n"
     )
@@ -109,7 +109,7 @@ def test_a_line_that_is_wrong_stops_the_input_and_what_came_before_is_sent(logct
     done = logctl("record", "produce", topic, "-K", ":", stdin="a:1\nb\nc:3\n")
     assert done.code == 4
     assert done.err == (
-        f"1 record acknowledged in {topic} (partition 0: offsets 0 to 0)\n"
+        f"1 record acknowledged in topic {topic} (partition 0: offsets 0 to 0)\n"
         "error: producing stopped at an invalid input line\n"
         "  line 2 has no key: the separator ':' is missing\n"
     )
@@ -238,7 +238,7 @@ def test_a_record_that_is_too_large_is_refused_by_name_and_the_others_arrive(log
     make_topic(logctl, name, "--config", "max.message.bytes=1000")
     done = logctl("record", "produce", name, stdin=lines(["a", "x" * 5000, *range(100)]))
     assert done.code == 4
-    assert f"101 records acknowledged in {name} (partition 0: offsets 0 to 100) - 1 refused\n" in done.err
+    assert f"101 records acknowledged in topic {name} (partition 0: offsets 0 to 100) - 1 refused\n" in done.err
     assert f"  line 2: partition 0 of {name}: MESSAGE_TOO_LARGE: " in done.err
     assert logctl("record", "consume", name).out == lines(["a", *range(100)])
 

@@ -141,14 +141,14 @@ def test_a_line_that_does_not_fit_ends_the_input(logctl, record, registry, topic
     assert (first.code, first.err.splitlines()) == (
         2,
         [
-            f"0 records acknowledged in {topic}",
+            f"0 records acknowledged in topic {topic}",
             f"error: line 1: the value does not fit the schema with the id {schema_id}: "
             'field $.n: expected an integer, found "x"',
         ],
     )
     later = record("produce", topic, "--encode", stdin='{"n":1}\n{"n":2,"m":3}\n{"n":3}\n')
     assert later.code == 4
-    assert later.err.startswith(f"1 record acknowledged in {topic} (partition 0: offsets 0 to 0)\n")
+    assert later.err.startswith(f"1 record acknowledged in topic {topic} (partition 0: offsets 0 to 0)\n")
     assert "line 2: the value does not fit" in later.err
     assert record("consume", topic, "--decode").out == '{"n":1}\n'
 

@@ -35,5 +35,5 @@ def test_health_and_group_lists_name_the_partition(tmp_path: Path) -> None:
 
         health, groups = logctl("cluster health -o json"), logctl("group lag --summary --fail-on stopped")
         assert (health.code, groups.code) == (1, 4)
-        assert f"1 partition not loaded on broker 1, whose groups have no coordinator: {number}" in health.out
+        assert f"1 partition not loaded on broker 1 (some groups have no coordinator): {number}" in health.out
         assert f"not loaded on broker 1: {number}" in groups.err

@@ -175,5 +175,5 @@ def test_a_node_in_the_foreground_is_not_stopped_by_another_command(folder: Path
         refused = up(folder, "--nodes", "3")
         process.terminate()
     assert refused.code not in (0, 1)
-    assert f"node 1 runs in the foreground of process {process.pid}" in refused.err
+    assert f"node 1 runs in the foreground (process {process.pid})" in refused.err
     assert not (folder / "nodes.json").exists()

@@ -46,7 +46,7 @@ def test_every_way_to_an_engine_without_the_store_is_refused(tmp_path: Path) -> 
         switch = "node", "switch-engine", "--to", "apache", "--blocking", *data, *folder.target
         save_engines(folder.path, NodeEngines("logctl", kafka_version="4.4.0"))
         plan = folder.admin(*switch[:-2], "--dry-run", "-o", "json").out
-        assert "no topic may use it after this change" in plan
+        assert "no topic can use it after this change" in plan
         (tmp_path / "plan.json").write_text(plan)
 
         create_tiered(folder.address, "orders")

@@ -151,3 +151,8 @@ def test_roles_of_a_member() -> None:
     assert [(one.is_broker, one.votes) for one in (ApacheMember(1, 1, 2), ApacheMember(2, 1, 0, ("broker",)))] == [
         (True, True), (True, False),
     ]  # fmt: skip
+
+
+def test_an_option_that_the_running_nodes_lack_is_named_without_a_value() -> None:
+    with pytest.raises(UsageError, match="the cluster runs without --kafka-home, and some of its nodes are up"):
+        decided(ApacheFolderState(decided(nodes=3), running=(1,)), kafka_home="/opt/kafka")

@@ -89,7 +89,7 @@ def payload(*keys: bytes, size: int = 10) -> bytes:
     ("data", "count", "message"),
     [
         (payload(b"a", b"b")[:-1], 2, "batch is truncated or malformed: a record is incomplete"),
-        (payload(b"a", b"b"), 1, "18 extra bytes follow its 1 records"),
+        (payload(b"a", b"b"), 1, r"18 extra bytes follow its records \(count: 1\)"),
         (payload(b"a"), 2, "batch is truncated or malformed"),
         (b"\x08\x00\x00\x00\x7e", 1, "its key is incomplete"),
         (b"\x18\x00" + b"\xff" * 11, 1, "more than ten bytes"),

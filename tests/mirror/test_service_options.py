@@ -53,9 +53,9 @@ def test_a_wrong_option_is_refused(options, sentence):
         ("", "must be a YAML mapping, with fields"),
         ("from: a", "the mirror has no target cluster"),
         ("topic: a", "unknown field 'topic'"),
-        ("topics: [1]", "topics must be a list of patterns"),
+        ("topics: [1]", "the field `topics` must be a list of patterns"),
         ("topics: []", "the field `topics` is empty"),
-        ("prefix: old", "prefix must be true or false"),
+        ("prefix: old", "the field `prefix` must be true or false"),
         ("from: a\nfrom: b", "given twice"),
     ],
 )

@@ -139,7 +139,7 @@ def test_a_long_name_and_too_many_replicas_are_stops(pair: ClusterPair) -> None:
     for name in ("long", long_name):
         pair.source.create(name)
     stops = follow(pair, define(pair, "long", has_prefix=True, replication_factor=2)).stops
-    assert "has 251 characters" in stops[long_name].problem
+    assert "of 251 characters" in stops[long_name].problem
     assert "--replication-factor" in stops["long"].advice
 
 

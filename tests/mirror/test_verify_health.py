@@ -33,7 +33,7 @@ def test_a_mirror_that_keeps_up_has_no_finding_although_one_instance_has_died():
 def test_a_mirror_without_a_recent_report_is_not_running():
     [found] = causes(InstanceStatus("a", NOW_MS - HOUR_MS), InstanceStatus("b", NOW_MS - 2000, state="stopped"))
     assert (found["kind"], found["title"]) == ("mirror-stopped", "Mirror old is not running")
-    assert found["detail"].startswith("no instance of the mirror is running; it last reported 2")
+    assert found["detail"].startswith("no instance of the mirror is running; the mirror last reported its status 2")
 
 
 def test_stops_are_merged_and_only_a_loss_can_be_accepted():

@@ -223,7 +223,7 @@ def test_a_stopped_broker_leaves_lists_incomplete_and_deletions_pending(kafka: K
     with kafka.cluster.without_broker_2():
         for line in ("group list", "group lag --summary --lag >1000000 --fail-on stopped"):
             assert "__consumer_offsets has partitions without a leader" in kafka(line, 4).err
-        assert "whose groups have no coordinator" in kafka("cluster health -o json", 1).out
+        assert "(some groups have no coordinator)" in kafka("cluster health -o json", 1).out
         assert "marked for deletion until broker 2 is back" in kafka("topic delete doomed -y").err
         assert "marked for deletion" in kafka("topic delete doomed -y", 1).err
         assert "every broker with a replica is back" in kafka("topic create doomed", 1).err

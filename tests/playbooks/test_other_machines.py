@@ -233,7 +233,7 @@ def test_a_killed_step_with_retries_is_resumed_on_the_remaining_hosts(reaching: 
 
 def test_a_secret_in_a_message_is_refused(shell: PlaybookShell) -> None:
     path = shell.write("  - tell: it is ${storepass}\n", SECRET)
-    assert "storepass is a secret" in shell("playbook", "lint", path, code=2).out
+    assert "variable `storepass` is a secret" in shell("playbook", "lint", path, code=2).out
 
 
 def test_lint_takes_the_name_of_a_playbook(shell: PlaybookShell) -> None:

@@ -77,6 +77,6 @@ def test_a_rehearsal_has_the_users_of_the_cluster(guarded: tuple[PlaybookShell, 
     shell, _ = guarded
     given = [word for name, value in PARAMETERS.items() for word in ("-p", f"{name}={value}")]
     told = shell("playbook", "rehearse", "rotate-scram-password", *given).err
-    assert "the rehearsal of rotate-scram-password completed" in told
+    assert "the rehearsal of playbook rotate-scram-password completed" in told
     [user] = shell.json("user", "list")["users"]
     assert [one["mechanism"] for one in user["credentials"]] == ["SCRAM-SHA-256"]

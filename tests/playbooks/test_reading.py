@@ -66,17 +66,17 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
         ),
         (
             "  - change: topic add-partitions\n    with: {topic: a}\n",
-            "a.yaml:4:13: `topic add-partitions` needs the argument total",
+            "a.yaml:4:13: `topic add-partitions` needs the argument `total`",
         ),
-        ("  - check: cluster.offline == 0\n", "a.yaml:4:12: variable cluster has no field offline"),
+        ("  - check: cluster.offline == 0\n", "a.yaml:4:12: variable `cluster` has no field `offline`"),
         (
             "  - check: size(topcs) > 0\n",
-            "a.yaml:4:12: `size(topcs) > 0` reads topcs, which is not defined at this point",
+            "a.yaml:4:12: `size(topcs) > 0` reads the variable `topcs`, which is not defined at this point",
         ),
         ("  - check: size(topics\n", "a.yaml:4:12: `size(topics` is not a valid expression: at character"),
         ("  - until: true\n", "a.yaml:4:5: a step with `until` needs the field `deadline`"),
         ("  - tell: a\n    check: 'true'\n", "a.yaml:4:5: a step can have only one of the fields check, tell"),
-        ("  - tell: a\n    tell: b\n", "a.yaml:5:5: the key tell is given twice"),
+        ("  - tell: a\n    tell: b\n", "a.yaml:5:5: the key `tell` is given twice"),
         ("  - tell: a\n    wen: 'true'\n", "a.yaml:5:5: there is no field 'wen' in a step with `tell`"),
         ("  - tell: a\n    gate: [replicas]\n", "a.yaml:5:11: there is no health check 'replicas'"),
         ("  - tell: ${name\n", "a.yaml:4:11: `${name` has an unclosed expression"),
@@ -96,9 +96,9 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
         ("  - {retry_delay: 1s, run: [a], hosts: a}\n", "a.yaml:4:19: retry_delay has no effect without retries"),
         (
             "  - {where: machine.id > 1, for_each: machine, steps: []}\n",
-            "a.yaml:4:13: variable machine has no field id",
+            "a.yaml:4:13: variable `machine` has no field `id`",
         ),
-        ("  - check: quorum.size > 2\n", "a.yaml:4:12: variable quorum has no field size"),
+        ("  - check: quorum.size > 2\n", "a.yaml:4:12: variable `quorum` has no field `size`"),
         ("  []\n", "a.yaml:4:3: the list of steps is empty"),
     ],
 )

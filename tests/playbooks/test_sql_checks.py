@@ -42,8 +42,8 @@ def test_a_value_never_becomes_sql(text, value, expected):
         ("{check: 'true', sql: SELECT 1; SELECT 2}", "`sql` must be one SELECT without EMIT"),
         ("{check: 'true', sql: 'SELECT 1 -- ${who}'}", "in a comment"),
         ("{check: 'true', sql: 'SELECT $$ ${who} $$'}", "in a comment"),
-        ("{check: 'true', sql: 'SELECT ${rows}'}", "reads rows, which is not defined"),
-        ("{check: 'size(rows) == 0'}", "reads rows, which is not defined"),
+        ("{check: 'true', sql: 'SELECT ${rows}'}", "reads the variable `rows`, which is not defined"),
+        ("{check: 'size(rows) == 0'}", "reads the variable `rows`, which is not defined"),
         ("{check: 'true', register: rows}\n  - {check: 'true', sql: SELECT 1}", "rows is already defined"),
     ],
 )

@@ -172,9 +172,18 @@ def test_the_election_state_has_the_directory_of_the_vote() -> None:
         ),
         (voter_of(4)._replace(directory_id=bytes(16)), "INVALID_REQUEST: A voter needs a node id and a directory id"),
         (voter_of(4)._replace(addresses=()), "INVALID_REQUEST: Node 4 has no controller listener named CONTROLLER"),
-        (voter_of(4)._replace(addresses=(address_of(9),)), "REQUEST_TIMED_OUT: Node 4 cannot be added: at room:9"),
-        (voter_of(4)._replace(directory_id=numbered_id(77)), "INVALID_VOTER_KEY: Node 4 cannot be added: at room:4"),
-        (voter_of(5)._replace(addresses=(address_of(4),)), "INVALID_VOTER_KEY: Node 5 cannot be added: at room:4"),
+        (
+            voter_of(4)._replace(addresses=(address_of(9),)),
+            "REQUEST_TIMED_OUT: Node 4 cannot be added as a voter: at room:9",
+        ),
+        (
+            voter_of(4)._replace(directory_id=numbered_id(77)),
+            "INVALID_VOTER_KEY: Node 4 cannot be added as a voter: at room:4",
+        ),
+        (
+            voter_of(5)._replace(addresses=(address_of(4),)),
+            "INVALID_VOTER_KEY: Node 5 cannot be added as a voter: at room:4",
+        ),
         (voter_of(6), "REQUEST_TIMED_OUT: Node 6 has not caught up with the metadata log"),
     ],
 )
@@ -217,7 +226,8 @@ def test_fixed_voters_move_to_the_log_once_all_have_registered() -> None:
 
     refusal = up()
     assert refusal is not None
-    assert "has not reported its directory id and addresses yet" in refusal
+    assert "the directory id and addresses of voter " in refusal
+    assert "have not been reported yet" in refusal
     for voter in room.voters:
         if voter != leader:
             own = voter_of(voter)

@@ -57,7 +57,7 @@ def assert_refuses_writes(node: Node, registry: RegistryProcess, cause: str, hin
     wait_until(lambda: cause in registry.client.get("/v1/logctl/status").get("cause", ""), f"the status has {cause!r}")
     refusal = registry.client.send("PUT", "/config", {"compatibility": "FULL"})
     health = run_command("cluster", "health", "registry", "-b", node.address, "--registry", registry.url, "-o", "json")
-    assert (refusal.code, health.code, "The schema registry cannot write" in health.out) == (50001, 1, True), health
+    assert (refusal.code, health.code, "The schema registry refuses writes" in health.out) == (50001, 1, True), health
     for text in (registry.log, refusal.body["message"], health.out):
         assert (cause in text, hint in text) == (True, True), text
 
@@ -169,7 +169,7 @@ def test_damaged_records_do_not_stop_the_start(node: Node, topic: str, tmp_path:
         TableWriter(cluster, topic, topic, Deadline(60)).write([(b"\xff", b"{"), (key, value), (b"{}", b'{"id":9}')])
     wait_until(lambda: stored(node, topic), "the records can be read")
     with RegistryProcess(tmp_path, node.address, "--topic", topic) as registry:
-        assert "Loaded 1 schemas in 1 subjects, and skipped 2 records" in registry.log
+        assert f"Loaded topic {topic} (schemas: 1, subjects: 1, skipped records: 2)" in registry.log
         assert [registry.client.register("s", A), registry.client.register("s", AB)] == [7, 10]
 
 

@@ -96,7 +96,7 @@ def test_a_metrics_port_in_use_is_named_with_its_service(folder: Path) -> None:
     [
         (["--with", "mirror"], "'mirror' is not a service"),
         (["--with", "connect:70000"], "'70000' is not a port"),
-        (["--with", "connect,connect"], "names connect twice"),
+        (["--with", "connect,connect"], "names the service connect twice"),
         (["--with", "registry", "--ephemeral"], "cannot be combined with --ephemeral"),
     ],
 )

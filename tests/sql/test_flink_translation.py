@@ -88,7 +88,7 @@ def test_a_source_has_the_used_fields_in_each_likely_spelling_and_starts_at_the_
 def test_a_field_inside_an_array_needs_one_spelling() -> None:
     text = "STREAM r AS SELECT id, parts FROM s"
     assert "`parts` ARRAY<ROW<`partNo` INT>>" in program(text, b'{"parts": [{"partNo": 1}]}').definitions[0]
-    with pytest.raises(UsageError, match=r"spelled both partNo and partno"):
+    with pytest.raises(UsageError, match=r"spelled both 'partNo' and 'partno'"):
         program(text, b'{"parts": [{"partNo": 1}, {"partno": 2}]}')
 
 

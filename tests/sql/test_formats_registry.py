@@ -260,7 +260,7 @@ def test_the_columns_of_a_protobuf_id_are_those_of_the_message_in_use(client, sc
 @pytest.mark.parametrize(
     ("data_format", "column_type", "literal", "message"),
     [
-        ("JSON_SR", "DOUBLE[]", "['inf']", "cannot be Infinity"),
+        ("JSON_SR", "DOUBLE[]", "['inf']", "DOUBLE value Infinity"),
         ("PROTOBUF", "BIGINT[]", "[NULL]", r"field \$.A\[0\]"),
         ("AVRO", "DATE", "'12026-01-01'", "12026-01-01"),
     ],

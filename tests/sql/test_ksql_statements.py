@@ -201,11 +201,11 @@ def test_values_take_the_types_of_their_columns():
 @pytest.mark.parametrize(
     ("text", "named"),
     [
-        ("payments VALUES ('a', 1)", "2 values for the 3 columns"),
+        ("payments VALUES ('a', 1)", r"one value for each column \(ID, AMOUNT, METHOD\), but has 2"),
         ("orders (price) VALUES (1.005)", "; 1.005 does not"),
         ("orders (price) VALUES (10000)", "; 10000 does not"),
         ("orders (amount) VALUES (2147483648)", "; 2147483648 does not"),
-        ("orders (amount) VALUES ('1')", "; STRING does not"),
+        ("orders (amount) VALUES ('1')", "; a value of type STRING does not"),
         ("orders (extras) VALUES (MAP('k' := 1.5))", "; 1.5 does not"),
         ("orders (address) VALUES (STRUCT(street := 'x'))", "no field STREET"),
         ("orders (placed) VALUES ('today')", "not a TIMESTAMP"),

@@ -161,14 +161,14 @@ def test_a_file_is_replaced_only_when_that_is_confirmed(node, tmp_path):
     with dashboard(node.address, "messages", "orders") as dash:
         dash.wait_for("the last records")
         dash.press("space", "E")
-        dash.wait_for("Export 1 marked records")
+        dash.wait_for("Export 1 marked record")
         dash.press("ctrl+u")
         dash.type(str(path))
         dash.press("enter")
         dash.wait_for("this file exists; press enter again to replace it")
         assert path.read_text() == "kept"
         dash.press("enter")
-        dash.wait_for("wrote 1 records to")
+        dash.wait_for("wrote 1 record to")
     [line] = path.read_text().splitlines()
     assert json.loads(line)["key"] == "order-2999"
 

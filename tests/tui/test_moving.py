@@ -150,7 +150,7 @@ def test_a_broker_that_has_gone_is_shown_and_its_partitions_are_faulty(nodes):
         dash.wait_for("Partitions broker=2")
         dash.wait_for("at-min-isr")
     with dashboard(nodes[1].address, "messages", "single", size=(80, 24)) as dash:
-        assert "still readable" in dash.wait_for("without 1 offline partition; all readable records")
+        assert "still readable" in dash.wait_for("1 offline partition not read; all readable records")
 
 
 def test_a_broker_that_has_replicas_and_is_not_listed_is_missing():

@@ -92,7 +92,7 @@ def _write_properties(path: Path, trust: Path) -> None:
     try:
         local_nodes.write_private(path, "".join(f"{line}\n" for line in lines))
     except OSError as error:
-        raise OperationFailed(f"{path} cannot be written: {error.strerror}") from None
+        raise OperationFailed(f"the client properties file {path} cannot be written: {error.strerror}") from None
 
 
 def save_context(folder: Path, addresses: Sequence[str]) -> None:

@@ -57,7 +57,8 @@ class SecureRequest(NamedTuple):
         stages = _stages_of_brokers(session.cluster, session.deadline)
         if set(stages) != {node.node_id for node in restart.nodes}:
             raise Declined(
-                f"`logctl node secure` needs all nodes of {folder} running, and no other broker in the cluster",
+                f"`logctl node secure` requires that all nodes of the data folder {folder} are running "
+                "and that the cluster has no other brokers",
                 f"start stopped nodes with `logctl node start NODE`, or {_BY_HAND}",
             )
         if not is_secured(folder):

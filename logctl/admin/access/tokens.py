@@ -158,7 +158,7 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     except OSError as error:
         _ask(cluster, ExpireDelegationTokenRequest(token.hmac, UNSET_MS), deadline)
         raise OperationFailed(
-            f"{wanted.path} cannot be written: {reason(error)}",
+            f"the token file {wanted.path} cannot be written: {reason(error)}",
             "the new token could not be saved and is no longer valid; repeat the command with a writable path",
         ) from None
     return {Resource("token-file", wanted.path): None}

@@ -75,7 +75,7 @@ def trigger(
     try:
         numbers = tuple(int(one) for one in partition)
     except ValueError:
-        raise UsageError(f"--partition {' '.join(partition)}: not a partition number") from None
+        raise UsageError(f"--partition {' '.join(partition)}: expected partition numbers") from None
     return CompactNow(tuple(dict.fromkeys(topics)), numbers, wait)
 
 

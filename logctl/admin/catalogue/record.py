@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class PartitionOffsets(TypedDict):
-    name: Annotated[str, "topic-partition"]
+    name: Annotated[str, "the topic name and partition number, such as orders-0"]
     topic: str
     partition: int
     earliest: Annotated[int, "the log start offset"]

@@ -198,7 +198,7 @@ def quorum_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Caus
     late_ids = [voters[finding.subject] for finding in late]
     if leaderless:
         title = "No active controller"
-        detail = "no leader elections or metadata changes until a majority of the quorum's voters runs"
+        detail = "leader elections and metadata changes stop until a majority of the quorum's voters runs"
     elif late:
         title = f"Quorum at risk: {'voter' if len(late) == 1 else 'voters'} {listed(late_ids)} behind"
         detail = f"metadata changes need {len(voters) // 2 + 1} of {len(voters)} voters to be in sync"

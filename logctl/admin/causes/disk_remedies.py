@@ -153,7 +153,7 @@ def _size_limit(
         return _local_limit(topic, f"{size_text(limit_bytes)} per partition", settings)
     deleted = sum(deleted_bytes(size_bytes, limit_bytes, retention.segment_bytes) for size_bytes in sizes)
     effect = f"deletes up to {size_text(deleted)} on this volume" if deleted else "deletes nothing now"
-    label = f"limit {topic} to {size_text(limit_bytes)} per partition ({effect})"
+    label = f"limit topic {topic} to {size_text(limit_bytes)} per partition ({effect})"
     return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), deleted)
 
 
@@ -167,7 +167,7 @@ def _local_age_limit(topic: str, local: LocalRetention, idle_ms: int) -> _Limit 
 
 
 def _local_limit(topic: str, limit: str, settings: dict[str, str]) -> _Limit:
-    label = f"keep {limit} of {topic} on disk (loses nothing: older records are in remote storage)"
+    label = f"keep {limit} of topic {topic} on disk (loses nothing: older records are in remote storage)"
     return _Limit(change_remedy(label, "config set", topic=[topic], settings=settings), 0)
 
 

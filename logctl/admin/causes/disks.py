@@ -30,7 +30,8 @@ def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexpl
     late = "; the disk would fill before retention frees space" if is_retention_late(evidence, volume) else ""
     retention = evidence.retention.get(volume.topic or "")
     if retention is not None and retention.local is not None and not retention.local.frees_space:
-        late = f"; its uploads to remote storage {'fail or are stalled' if retention.local.uploads else 'are stopped'}"
+        state = "fail or are stalled" if retention.local.uploads else "are stopped"
+        late = f"; uploads of topic {volume.topic} to remote storage {state}"
     return cause(
         "disk-filling",
         "critical" if volume.left_s is not None and volume.left_s <= _IMMINENT_S else severity_of(found, "warning"),
@@ -66,7 +67,7 @@ def _is_freeing(volume: FillingVolume) -> bool:
 def _culprit_text(volume: FillingVolume) -> str:
     freeing = f"space is being freed ({size_text(volume.freeing_bytes)})"
     if volume.topic_rate:
-        growing = f"{volume.topic} grows by {rate_text(volume.topic_rate)}"
+        growing = f"topic {volume.topic} grows by {rate_text(volume.topic_rate)}"
         return f"{growing}; {freeing}" if _is_freeing(volume) else growing
     if _is_freeing(volume):
         return freeing

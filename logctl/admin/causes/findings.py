@@ -89,7 +89,7 @@ def compaction_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[
             severity_of(found),
             f"topic {topics[0]}" if len(topics) == 1 else "cluster",
             f"Cannot compact {listed(topics, 2)}",
-            f"{counted(len(failed), 'log')}: {next(iter(failed.values()))}",
+            f"compaction failed in {counted(len(failed), 'log')}: {next(iter(failed.values()))}",
             hint=found[0].hint,
             effects=effects_of(found),
             remedies=[change_remedy("retry the compaction", "compact trigger", topics=topics)],
@@ -108,7 +108,7 @@ def permission_causes(unexplained: Unexplained) -> Iterator[Cause]:
             f"missing permissions: {', '.join(sorted({finding.missing_right for finding in found}))}",
             hint="ask an administrator for the missing ACLs (`logctl acl grant`); "
             "until then the health checks that need them are skipped",
-            effects=[f"{check} needs {denied[0].missing_right}" for check, denied in checks.items()],
+            effects=[f"health check {check} needs {denied[0].missing_right}" for check, denied in checks.items()],
         )
 
 

@@ -110,7 +110,8 @@ def findings_of_mirror(control: MirrorControl, retention_ms: Mapping[str, int], 
 
 def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -> HealthFinding:
     reported_ms = max((status.updated_ms for status in instances), default=None)
-    since = "" if reported_ms is None else f"; it last reported {duration_text(max(0, time_ms - reported_ms))} ago"
+    age_ms = None if reported_ms is None else max(0, time_ms - reported_ms)
+    since = "" if age_ms is None else f"; the mirror last reported its status {duration_text(age_ms)} ago"
     hint = f"start the mirror with `logctl mirror run`, or remove its state with `logctl mirror delete {name}`"
     return _finding(name, _NOT_RUNNING + since, hint)
 

@@ -262,7 +262,7 @@ def _service_cause(finding: HealthFinding, kind: ServiceKind) -> Cause:
         remedy = read_remedy("show the service's log", ["service", "logs", finding.subject.removeprefix(_LOCAL)])
     has_problem = finding.sentence.startswith(f"the local {finding.subject}{_HAS_PROBLEM}")
     cannot_write = finding.sentence.startswith(_NO_WRITES)
-    state = "cannot write" if cannot_write else "has a problem" if has_problem else "does not answer"
+    state = "refuses writes" if cannot_write else "has a problem" if has_problem else "does not answer"
     title = f"The {kind.title} {state}"
     if kind in (_SQL, _MIRROR) and finding.subject.startswith(_LOCAL):  # another instance may do the work
         instance = f"{kind.title[0].upper()}{kind.title[1:]} instance {finding.subject.removeprefix(_LOCAL)}"

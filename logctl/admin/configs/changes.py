@@ -204,9 +204,9 @@ class _Part:
         if edit is None:
             return f"{name} is not set on {self.entity}"
         if isinstance(edit, Append):
-            return f"{', '.join(edit.entries)} is already in {name} on {self.entity}"
+            return f"{name} on {self.entity} already contains {', '.join(edit.entries)}"
         if isinstance(edit, Subtract):
-            return f"{', '.join(edit.entries)} is not in {name} on {self.entity}"
+            return f"{name} on {self.entity} does not contain {' or '.join(edit.entries)}"
         return f"{name} is already {self._concealed(name, edit)} on {self.entity}"
 
     def warnings(self) -> list[str]:

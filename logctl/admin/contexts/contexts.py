@@ -169,7 +169,7 @@ def load() -> Contexts:
     except FileNotFoundError:
         return Contexts()
     except OSError as error:
-        raise UsageError(f"{place} cannot be read: {(error.strerror or str(error)).lower()}") from None
+        raise UsageError(f"contexts file {place} cannot be read: {(error.strerror or str(error)).lower()}") from None
     from logctl.admin.contexts.context_file import parse
     from logctl.files.text import decoded
 
@@ -214,7 +214,8 @@ def changing() -> Iterator[list[Contexts]]:
             if len(held) > 1:
                 _save(held[-1], place)
     except OSError as error:
-        raise UsageError(f"{place} cannot be written: {(error.strerror or str(error)).lower()}") from None
+        reason = (error.strerror or str(error)).lower()
+        raise UsageError(f"contexts file {place} cannot be written: {reason}") from None
 
 
 def _save(contexts: Contexts, place: Path) -> None:

@@ -239,9 +239,13 @@ def _headline(item: Mapping[str, Any]) -> str:
         *([f"{counted(unknown_count, 'partition')} without a committed or end offset"] if unknown_count else []),
         *([f"oldest unread record {duration_text(item['time_lag_ms'])} old"] if item["time_lag_ms"] else []),
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
-        *([f"writes {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
+        *([f"producers write {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
         *([f"catches up in {duration_text(item['catch_up_ms'])}"] if item["catch_up_ms"] is not None else []),
-        *([f"catches up {catch_up_text(item)}"] if item["never_catches_up"] and item["lag_rate"] is not None else []),
+        *(
+            [f"time to catch up: {catch_up_text(item)}"]
+            if item["never_catches_up"] and item["lag_rate"] is not None
+            else []
+        ),
     ]
     verdict = f"{item['verdict'] or 'no verdict'}: {item['reason']}"
     return f"{neutral(', '.join(parts))}\n{neutral(verdict)}\n"

@@ -95,7 +95,7 @@ class RemoveMembers(NamedTuple):
         missing = [name for name in self.named or () if not any(_is_called(one, name) for one in self.present)]
         if missing:
             raise OperationFailed(
-                f"group {self.group} has no member {', '.join(missing)}",
+                f"group {self.group} has no member {' or '.join(missing)}",
                 f"run `logctl group members {self.group}` to list the members",
             )
         changes, steps = [], []

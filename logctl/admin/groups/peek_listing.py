@@ -32,7 +32,7 @@ class PeekedRecord(TypedDict):
 
 
 class PeekedPartition(TypedDict):
-    name: Annotated[str, "topic-partition"]
+    name: Annotated[str, "the topic name and partition number, such as orders-0"]
     group: str
     topic: str
     partition: int

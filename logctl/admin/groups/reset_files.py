@@ -12,6 +12,7 @@ import csv
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
+from logctl.admin.wording import counted
 from logctl.client.positions import TopicPartition
 from logctl.errors import UsageError
 from logctl.files.spreadsheets import unmarked
@@ -53,7 +54,7 @@ def read_positions(text: str, source: str, groups: Iterable[str]) -> dict[str, d
         elif len(row) == 3:
             raise UsageError(f"{where}: with several groups, each row must be group,topic,partition,offset")
         elif len(row) != 4:
-            raise UsageError(f"{where}: the row must be topic,partition,offset, but has {len(row)} fields")
+            raise UsageError(f"{where}: the row must be topic,partition,offset, but has {counted(len(row), 'field')}")
         group, topic, partition, offset = row
         place = topic, _number(partition, f"{where}: the partition", (1 << 31) - 1)
         if not topic:

@@ -69,7 +69,7 @@ def read_offsets_file(path: str, names: tuple[str, ...]) -> dict[str, dict[Topic
     source = source_name(path)
     filed = read_positions(read_text(path, "--from-file"), source, names)
     if not filed:
-        raise UsageError(f"{source} has no offsets for group {', '.join(names)}")
+        raise UsageError(f"{source} has no offsets for group {' or '.join(names)}")
     return filed
 
 

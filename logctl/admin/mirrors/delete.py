@@ -74,7 +74,8 @@ def _refuse_running(cluster: Cluster, name: str, deadline: Deadline) -> None:
     if instances := running_instances(cluster, name, deadline):
         raise OperationFailed(
             f"cannot delete mirror {name} while its instances run: {listed(instances)}",
-            "stop every `logctl mirror run` of this mirror; a killed instance counts until its session has expired",
+            "stop every `logctl mirror run` of this mirror; a killed instance counts as running until its session "
+            "has expired",
         )
 
 

@@ -134,7 +134,8 @@ class GroupLoss(NamedTuple):
         if self.not_copied is None or self.never_read is None:
             parts.append("the number of lost records is unknown")
         elif self.not_copied:
-            parts.append(f"up to {counted(self.not_copied, 'record')} lost, {self.never_read:,} of them unconsumed")
+            lost = counted(self.not_copied, "record")
+            parts.append(f"up to {lost} will be lost, {self.never_read:,} of them unconsumed")
         else:
             parts.append("no record is known to be lost")
         return "; ".join(parts)

@@ -55,4 +55,4 @@ def write_reassignment(path: str, moves: Wave) -> None:
     try:
         Path(path).write_text(f'{{"version": 1, "partitions": [{lines}\n]}}\n', encoding="utf-8")
     except OSError as error:
-        raise OperationFailed(f"{path} cannot be written: {reason(error)}") from None
+        raise OperationFailed(f"the reassignment file {path} cannot be written: {reason(error)}") from None

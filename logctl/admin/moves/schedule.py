@@ -158,7 +158,7 @@ def _move(one: HeldPartition, target: TargetReplicas, snapshot: Snapshot, facts:
     if target.origin and set(one.target) not in (set(target.origin), set(target.replicas)):
         was, now = (",".join(map(str, replicas)) for replicas in (target.origin, one.target))
         raise StalePlan(
-            f"partition {place_text(one.place)} was expected on brokers {was}, but is on brokers {now}",
+            f"partition {place_text(one.place)} was expected to have the replica list {was}, but has {now}",
             "plan the reassignment again",
         )
     assert one.partition.leader is not None

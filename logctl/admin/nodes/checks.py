@@ -108,7 +108,7 @@ def _under_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[_Fin
         view,
         lambda name, one: len(one.isr) < _must_have(view, name, one),
         Severity.CRITICAL,
-        "with fewer replicas in sync than min.insync.replicas, which refuse writes with acks=all",
+        "with fewer replicas in sync than min.insync.replicas (writes with acks=all fail)",
         "start the brokers of the missing replicas",
     )
 
@@ -154,7 +154,7 @@ def _preferred_leader(view: ClusterView, limits: HealthThresholds) -> Iterator[_
     for broker, leads in sorted(wanted.items()):
         if not all(leads):
             sentence = (
-                f"the broker leads {sum(leads)} of the {len(leads)} partitions for which it is the preferred "
+                f"the broker leads {sum(leads)} of {counted(len(leads), 'partition')} for which it is the preferred "
                 "leader and in sync"
             )
             hint = "run `logctl partition elect --preferred --all` to elect the preferred leaders"
@@ -186,7 +186,7 @@ def _rack_spread(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
 def _group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for fault, numbers in view.coordinator_faults.items():
         severity = Severity.WARNING if fault.startswith(LOADING) else Severity.CRITICAL
-        sentence = f"{counted(len(numbers), 'partition')} {fault}, whose groups have no coordinator: {_listed(numbers)}"
+        sentence = f"{counted(len(numbers), 'partition')} {fault} (some groups have no coordinator): {_listed(numbers)}"
         hint = "check the log of the partitions' leader for the cause; the affected groups can neither join nor commit"
         yield _Finding(severity, f"topic {OFFSETS_TOPIC}", sentence, hint)
 
@@ -440,7 +440,7 @@ def _expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Itera
         left = counted(int(days), "day") if days >= 2 else counted(max(0, int(days * 24)), "hour")
         hint = (
             "renew the certificate; if logctl issued it, run `logctl node renew-certificates` for nodes on other "
-            "machines, or `logctl tls init --replace --dir DIR`"
+            "machines, or `logctl tls init --replace --dir DIR`, where DIR is the folder of the certificates"
         )
         severity = Severity.WARNING if days < 7 else Severity.INFO
         yield _Finding(severity, f"broker {broker}", f"the broker's TLS certificate expires in {left}", hint)

@@ -342,7 +342,8 @@ def _refuse_another_node(cluster: Cluster, log_dir: Path, node_id: int) -> None:
     found = local_cluster.identity_of(log_dir)
     if found is not None and found != {"cluster_id": cluster.cluster_id, "node_id": node_id}:
         raise OperationFailed(
-            f"{log_dir} belongs to node {found['node_id']} of cluster {found['cluster_id']}",
+            f"{log_dir} belongs to node {found['node_id']} of cluster {found['cluster_id']}, not to node {node_id} of "
+            "the connected cluster",
             "the directory was not changed; plan the decommission again",
         )
 

@@ -49,7 +49,8 @@ class JoinInfo(NamedTuple):
         use = "a voter" if node_id in self.voters else "a running broker" if node_id in self.alive else ""
         if use:
             raise Declined(
-                f"node {node_id} is {use} of this cluster", f"omit --node-id, or use the free id {self.free_id()}"
+                f"node {node_id} is already {use} of this cluster",
+                f"omit --node-id, or use the free id {self.free_id()}",
             )
 
     def refuse_unable(self, supported: Mapping[str, tuple[int, int]]) -> None:

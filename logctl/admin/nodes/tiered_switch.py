@@ -51,7 +51,7 @@ class ClusterTiering(NamedTuple):
             raise obstacle.refusal(self.topics)
         if obstacle is None or not _names_store(settings):
             return ()
-        return (f"no topic uses tiered storage now, and no topic may use it after this change: {obstacle.reason}",)
+        return (f"no topic uses tiered storage now, and no topic can use it after this change: {obstacle.reason}",)
 
 
 def _names_store(settings: Mapping[str, str]) -> bool:

@@ -111,7 +111,7 @@ class AddVoter(NamedTuple):
             )
         raise OperationFailed(
             f"node {self.node_id} is not fetching the metadata log"
-            + (f" with directory {self.directory_id}" if self.directory_id else ""),
+            + (f" with directory id {self.directory_id}" if self.directory_id else ""),
             f"start the node with controller.quorum.bootstrap.servers; {_LOOK}",
         )
 

@@ -84,7 +84,7 @@ class PlaybookField:
             field = PlaybookField(key, self.source)
             name = field.text()
             if name in found:
-                field.refuse(f"the key {name} is given twice")
+                field.refuse(f"the key `{name}` is given twice")
             if known and name not in known:
                 near = get_close_matches(name, known, 1)
                 field.refuse(f"there is no field {name!r} in {what}", _suggested(near, known))

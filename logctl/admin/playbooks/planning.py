@@ -184,7 +184,7 @@ class PlaybookPlanner:
     def _skipped(self, step: PlaybookStep, key: str, title: str, variables: PlaybookVariables) -> PlannedStep:
         assert step.when is not None
         if (self._unforeseen or self._projected) and variables.reads_cluster(step.when):
-            reason = f"the step runs only if {step.when.text} is true when the step is reached"
+            reason = f"the step runs only if `{step.when.text}` is true when the step is reached"
             return self._later(step, key, title, variables, reason)
         if step.register:
             variables.values[step.register] = skipped_value(step)

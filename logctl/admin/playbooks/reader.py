@@ -109,7 +109,7 @@ class _Reader:
         fields = top.table(_FIELDS, "a playbook")
         for name in ("name", "description", "steps"):
             if name not in fields:
-                top.refuse(f"a playbook needs the field {name}")
+                top.refuse(f"a playbook needs the field `{name}`")
         name = ""
         with self._collecting():
             name = _matching(fields["name"], _NAME, "lowercase letters, digits and hyphens")
@@ -131,7 +131,7 @@ class _Reader:
             with self._collecting():
                 if not _VARIABLE.fullmatch(name) or name in (*_RESERVED, "value"):
                     if _VARIABLE.fullmatch(name):
-                        field.refuse(f"the parameter name {name} is reserved in expressions", "choose another name")
+                        field.refuse(f"the parameter name `{name}` is reserved in expressions", "choose another name")
                     field.refuse(f"{name!r} is not a valid parameter name", "use lowercase letters, digits and _")
                 found.append(_parameter(name, field, [one.name for one in found]))
         return tuple(found)
@@ -199,12 +199,12 @@ class _Reader:
             with self._collecting():
                 argument = _argument(change, name, field)
                 if argument.name in arguments:
-                    field.refuse(f"the argument {argument.name} is given twice")
+                    field.refuse(f"the argument `{argument.name}` is given twice")
                 arguments[argument.name] = _argument_value(argument, field, scope)
         for one in change.fields:
             if one.required and one.name not in arguments and len(arguments) == len(table):
                 given.refuse(
-                    f"`{change.name}` needs the argument {one.name}: {one.about.help}",
+                    f"`{change.name}` needs the argument `{one.name}`: {one.about.help}",
                     f"see `logctl {change.name} --help`",
                 )
         return ChangeAct(noun, change.verb, arguments)
@@ -286,7 +286,7 @@ def _parameter(name: str, given: PlaybookField, before: list[str]) -> PlaybookPa
     fields = given.table(_OF_PARAMETER, "a parameter")
     for needed in ("type", "description"):
         if needed not in fields:
-            given.refuse(f"the parameter {name} needs the field {needed}")
+            given.refuse(f"the parameter `{name}` needs the field `{needed}`")
     kind = fields["type"].one_of(tuple(TYPES))
     scope = _Scope(frozenset({*before, "value"}), {})
     parameter = PlaybookParameter(name, kind, fields["description"].text(), required="default" not in fields)
@@ -365,7 +365,7 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
             for name in sorted(piece.names & scope.secrets):
                 hint = "use secrets only in `run` and conditions; in a `change` step, write env:NAME or file:PATH"
                 exposed = "this field's value is shown and kept in the audit journal"
-                field.refuse(f"{name} is a secret, and cannot be used here: {exposed}", hint)
+                field.refuse(f"variable `{name}` is a secret, and cannot be used here: {exposed}", hint)
     return found
 
 
@@ -395,14 +395,14 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
     for name in sorted(found.names - scope.names - UNRESERVED):
         known = ", ".join(sorted(scope.names | UNRESERVED))
         field.refuse(
-            f"`{found.text}` reads {name}, which is not defined at this point of the playbook",
+            f"`{found.text}` reads the variable `{name}`, which is not defined at this point of the playbook",
             f"defined names: {known}",
         )
     for name, fact in scope.alike.items():
         for attribute in re.findall(rf"(?<![\w.]){name}\.(\w+)(?!\s*\()", found.text):
             if attribute not in fields_of(fact):
                 valid = f"valid fields: {', '.join(fields_of(fact))}"
-                field.refuse(f"variable {name} has no field {attribute}", valid)
+                field.refuse(f"variable `{name}` has no field `{attribute}`", valid)
 
 
 def _matching(field: PlaybookField, form: re.Pattern[str], expected: str) -> str:

@@ -39,7 +39,8 @@ class AvroCodec:
         try:
             document = self._root.read(reader)
             if reader.position < len(reader.data):
-                raise ValueError(f"{len(reader.data) - reader.position:,} bytes are left over after decoding")
+                left = len(reader.data) - reader.position
+                raise ValueError(f"{left:,} {'byte is' if left == 1 else 'bytes are'} left over after decoding")
         except ValueError as error:
             raise ValueError(f"the data does not match its Avro schema: {error}") from None
         return document

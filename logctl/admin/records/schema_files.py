@@ -80,5 +80,5 @@ def _pool(files: Sequence[Any]) -> Any:
         for file in files:
             add(file.name)
     except (TypeError, ImportError) as error:  # the pool raises TypeError for an inconsistent file
-        raise ValueError(f"the Protobuf schema cannot be used: {error}") from None
+        raise ValueError(f"the Protobuf descriptor set cannot be loaded: {error}") from None
     return pool

@@ -223,7 +223,8 @@ class PartitionCheck:
             self._find(header.base_offset, "duplicate", what)
         elif not self._compacted:
             count = (first - expected) % _SEQUENCES
-            what = f"{who} wrote sequence number {first} instead of {expected}: {count} records are missing"
+            missing = "1 record is" if count == 1 else f"{count} records are"
+            what = f"{who} wrote sequence number {first} instead of {expected}: {missing} missing"
             self._find(header.base_offset, "sequence", what)
 
     def _check_control(self, header: BatchHeader, batch: memoryview, records: list[Record] | None) -> None:

@@ -149,7 +149,8 @@ class SshConnection:
         try:
             more = self._transport.auth_publickey(self.host.login_name, key)
         except paramiko.BadAuthenticationType as error:
-            raise self._refused(f"the server accepts {', '.join(error.allowed_types)}, but not public keys") from None
+            methods = ", ".join(error.allowed_types)
+            raise self._refused(f"the server accepts login by {methods}, but not by public key") from None
         except paramiko.AuthenticationException:
             return False
         except (paramiko.SSHException, EOFError, OSError) as error:
@@ -157,7 +158,7 @@ class SshConnection:
                 raise self._unreachable(error) from None
             return False
         if more:
-            raise self._refused(f"the server accepted the key, but also requires {', '.join(more)}")
+            raise self._refused(f"the server accepted the key, but also requires login by {', '.join(more)}")
         self._transport.set_keepalive(_KEEPALIVE_S)
         return True
 

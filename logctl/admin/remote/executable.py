@@ -43,7 +43,8 @@ def executable_at(path: str | None) -> LogctlExecutable:
     except zipfile.BadZipFile:
         raise UsageError(f"{place} is not a single-file logctl executable", _HINT) from None
     except OSError as error:
-        raise UsageError(f"{place} cannot be read: {(error.strerror or str(error)).lower()}", _HINT) from None
+        reason = (error.strerror or str(error)).lower()
+        raise UsageError(f"the executable {place} cannot be read: {reason}", _HINT) from None
     if not data.startswith(b"#!") or "__main__.py" not in names:
         raise UsageError(f"{place} is not a single-file logctl executable", _HINT)
     suffixes = sorted({found[0] for name in names if (found := _LIBRARY.search(name))})

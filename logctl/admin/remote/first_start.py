@@ -87,7 +87,8 @@ def wait_until_listening(
             return skipped
         if deadline.expired:
             names = ", ".join(listener[0] for listener in closed)
-            message = f"{host.name}: systemd unit {host.service} runs, but listener {names} is not open yet"
+            subject = f"listener {names} is" if len(closed) == 1 else f"listeners {names} are"
+            message = f"{host.name}: systemd unit {host.service} runs, but {subject} not open yet"
             raise OperationFailed(message, hint)
         backoff.pause(deadline)
 

@@ -131,7 +131,7 @@ def _entries(path: Path, name: str) -> Iterator[KnownHostKey]:
     except FileNotFoundError:
         return
     except OSError as error:
-        raise UsageError(f"{path} cannot be read: {error.strerror}") from None
+        raise UsageError(f"the SSH known-hosts file {path} cannot be read: {error.strerror}") from None
     for number, line in enumerate(lines, 1):
         fields = line.split()
         marker = fields.pop(0) if fields and fields[0].startswith("@") else ""

@@ -230,7 +230,7 @@ def install(
     name, data = str(arguments["node"]), read_file(arguments["source"], ARTIFACT_MAX_BYTES)
     if digest_of(data) != arguments["digest"]:
         raise StalePlan(
-            f"{arguments['source']} has changed since the installation was planned",
+            f"the executable {arguments['source']} has changed since the installation was planned",
             "run `logctl node install` again to plan with the current file",
         )
     return {} if dry else _install(cluster, name, data, arguments, deadline)
@@ -289,7 +289,8 @@ def _awaited_result(
     deadline.renew()
     if not awaited:
         names = ", ".join(unchecked)
-        later = f"; listener {names} needs a running controller quorum, and was not checked" if unchecked else ""
+        subject = f"listener {names} was" if len(unchecked) == 1 else f"listeners {names} were"
+        later = f"; {subject} not checked, because the check needs a running controller quorum" if unchecked else ""
         return f", and started {host.service}{later}"
     if wait_until_joined(cluster, nodes, awaited, deadline):
         return f"; {', '.join(awaited['machines'])} joined the cluster"

@@ -455,4 +455,4 @@ def _content(source: Path) -> bytes:
     try:
         return read_file(source, ARTIFACT_MAX_BYTES)
     except OSError as error:
-        raise UsageError(f"{source} cannot be read: {(error.strerror or str(error)).lower()}") from None
+        raise UsageError(f"the local file {source} cannot be read: {(error.strerror or str(error)).lower()}") from None

@@ -317,10 +317,11 @@ def replace_program(
     try:
         data = None if source is None else read_file(source, ARTIFACT_MAX_BYTES)
     except OSError as error:
-        hint = "make the file readable, and run `logctl node upgrade` again"
+        hint = "check that the file exists and is readable, and run `logctl node upgrade` again"
         raise UsageError(f"the new executable {source} cannot be read: {error.strerror}", hint) from None
     if data is not None and digest_of(data) != wanted.executable:
-        raise StalePlan(f"{source} has changed since the upgrade was planned", "run `logctl node upgrade` again")
+        message = f"the new executable {source} has changed since the upgrade was planned"
+        raise StalePlan(message, "run `logctl node upgrade` again")
     return {} if dry else _replacing(cluster, wanted, data, arguments, deadline)
 
 

@@ -241,8 +241,10 @@ def verify(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
         while outdated := _outdated(_probe(nodes, host, machine)):
             if deadline.expired:
                 deadline.renew()  # the other nodes are still to be checked
+                names = ", ".join(outdated)
+                subject = f"listener {names} does" if len(outdated) == 1 else f"listeners {names} do"
                 raise OperationFailed(
-                    f"{host.name} has a new certificate, but listener {', '.join(outdated)} does not present it",
+                    f"{host.name} has a new certificate, but {subject} not present it",
                     f"see `logctl node logs {host.name}`; `logctl node restart {host.name}` loads the certificate",
                 )
             backoff.pause(deadline)

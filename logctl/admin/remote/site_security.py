@@ -82,7 +82,7 @@ class SiteSecurity(NamedTuple):
             if self.own_ca is not None and not self.exists:
                 replace_file(self.folder / "ca.pem", _certificates(Path(self.own_ca, "ca.pem")).decode(), 0o644)
         except OSError as error:
-            raise OperationFailed(f"{self.folder} cannot be written: {error.strerror}") from None
+            raise OperationFailed(f"the CA folder {self.folder} cannot be written: {error.strerror}") from None
         if not self.exists:
             CertificateAuthority.create(self.folder)
         if with_admin:
@@ -117,7 +117,7 @@ def _text(path: Path) -> str:
     try:
         return read_file(path, KEYS_MAX_BYTES).decode("ascii", "ignore")
     except OSError as error:
-        raise OperationFailed(f"{path} cannot be read: {error.strerror}") from None
+        raise OperationFailed(f"the CA certificate {path} cannot be read: {error.strerror}") from None
 
 
 def _certificates(path: Path) -> bytes:

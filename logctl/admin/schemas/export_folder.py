@@ -88,7 +88,8 @@ def earlier_files(folder: Path) -> set[str]:
             str(entry["file"]) for subject in _manifest(folder).get("subjects", ()) for entry in subject["versions"]
         }
     except (KeyError, TypeError):
-        raise UsageError(f"{folder / MANIFEST} is damaged", "name a new or empty folder") from None
+        message = f"the manifest {folder / MANIFEST} of the earlier schema export is damaged"
+        raise UsageError(message, "name a new or empty folder") from None
 
 
 def write_export(folder: Path, export: RegistryExport) -> Iterator[ExportedSubject]:

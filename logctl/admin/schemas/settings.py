@@ -97,7 +97,8 @@ class SetRegistrySetting(NamedTuple):
         if self.value is not None and self.value not in allowed:
             raise UsageError(f"{self.setting}: {self.value!r} is not one of {', '.join(allowed)}")
         if self.subjects is None and self.value is None:
-            raise UsageError(f"the global {self.setting} cannot be reset to a default", f"name a {self.setting}")
+            hint = f"give one of {', '.join(allowed)}"
+            raise UsageError(f"the global {self.setting} cannot be reset to a default", hint)
         if self.subjects is not None and self.value == "READONLY_OVERRIDE":
             raise UsageError("READONLY_OVERRIDE applies only to the whole registry", "use READONLY for a subject")
         if self.force and self.value != IMPORT:

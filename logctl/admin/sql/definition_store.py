@@ -87,7 +87,7 @@ def update_definitions(
             deadline.pause(random.uniform(0, pause_s))  # writers that pause equally long would fence each other again
             pause_s = min(_LONGEST_PAUSE_S, pause_s * 2)
             if deadline.expired:
-                message = f"the stream, table or query change was not stored {deadline.limit}: {error.message}"
+                message = f"the change to a stream, table or query was not stored {deadline.limit}: {error.message}"
                 hint = "another command may be changing streams, tables or queries: repeat the command"
                 raise OperationFailed(message, hint) from error
 

@@ -86,7 +86,7 @@ def _readings(cluster: Cluster, query: QueryDefinition, deadline: Deadline) -> d
         starts = {number: query.start_offset(topic, number) for _, number in held}
         if gone := [number for (_, number), span in held.items() if starts[number] < span.first]:
             raise OperationFailed(
-                f"partition {gone[0]} of {topic} no longer holds offset {starts[gone[0]]}, "
+                f"partition {gone[0]} of topic {topic} no longer holds offset {starts[gone[0]]}, "
                 f"where query {query.id} starts",
                 "terminate the query, and create it again",
             )

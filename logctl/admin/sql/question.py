@@ -219,7 +219,7 @@ def _partial_file(target: Path | None, resources: ExitStack) -> Path | None:
     try:
         folder = resources.enter_context(TemporaryDirectory(prefix=".logctl-", dir=target.absolute().parent))
     except OSError as error:
-        raise UsageError(f"{target} cannot be written: {error.strerror}") from None
+        raise UsageError(f"the Parquet file {target} cannot be written: {error.strerror}") from None
     return Path(folder, "result.parquet")
 
 
@@ -236,5 +236,5 @@ def _write_parquet(reads: QuestionReads, database: duckdb.DuckDBPyConnection, pa
             os.fsync(written.fileno())
         partial_file.replace(target)
     except OSError as error:
-        raise OperationFailed(f"{target} cannot be written: {error.strerror}") from None
+        raise OperationFailed(f"the Parquet file {target} cannot be written: {error.strerror}") from None
     return f"wrote {rows:,} {'row' if rows == 1 else 'rows'} to {target}"

@@ -50,9 +50,10 @@ def _texts(*names: str) -> dict[str, str]:
 
 
 def _unreadable(definitions: SqlDefinitions, prefix: str) -> Iterator[str]:
+    noun = "query" if prefix == QUERY_PREFIX else "stream or table"
     for key, reason in definitions.unreadable.items():
         if key.startswith(prefix):
-            yield f"{key.removeprefix(prefix)} is not listed, because its definition cannot be read: {reason}"
+            yield f"{noun} {key.removeprefix(prefix)} is not listed, because its definition cannot be read: {reason}"
 
 
 def show(session: Session, statement: ShowStatement) -> SqlAnswer:

@@ -17,7 +17,7 @@ def single_statement(text: str) -> str:
     if len(statements) != 1:
         raise UsageError(f"expected one statement, but found {len(statements)}", "run a script with `logctl sql -f`")
     if _first_word(statements[0].text) in _SETTING_WORDS:
-        raise UsageError("SET and UNSET apply to the statements that follow in `logctl sql` or in a script")
+        raise UsageError("SET and UNSET work only in `logctl sql` or in a script, where they apply to later statements")
     return statements[0].text
 
 

@@ -377,7 +377,7 @@ def _compare_user(part: KindPlan, item: Item, user: users.User | None, snapshot:
     if user is None and not missing:
         missing = users.default_mechanisms(snapshot)
     if missing and wanted.password is None:
-        what = "does not exist" if user is None else f"has no {' and no '.join(missing)}"
+        what = "does not exist" if user is None else f"has no {' and no '.join(missing)} credential"
         verb = "create" if user is None else "alter"
         part.refused.append(
             f"{item.where}: user {wanted.name} {what}, and no password is declared: add `password: env:NAME` "

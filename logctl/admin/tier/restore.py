@@ -92,7 +92,7 @@ class RestoreRequest(NamedTuple):
             hint = f"did you mean {near[0]}?" if near else hint
             raise OperationFailed(f"the remote store {store.url} has no topic {self.topic}", hint)
         if self.topic_id is None and len(ids) > 1:
-            message = f"{store.url} has {len(ids)} topics named {self.topic}, with the ids {listed(ids, 10)}"
+            message = f"the store {store.url} has {len(ids)} topics named {self.topic}, with the ids {listed(ids, 10)}"
             raise UsageError(message, f"choose with --topic-id ID; {hint}")
         if self.topic_id is not None and self.topic_id not in ids:
             message = f"the remote store {store.url} has no topic {self.topic} with the id {self.topic_id}"
@@ -194,7 +194,7 @@ class RestoreTopic(NamedTuple):
         details = [line for one in self.selections for line in _partition_warnings(one)]
         yield from details[:_WARNINGS_SHOWN]
         if len(details) > _WARNINGS_SHOWN:
-            yield f"{len(details) - _WARNINGS_SHOWN} more warnings about segments and transactions are not shown"
+            yield f"not shown: {counted(len(details) - _WARNINGS_SHOWN, 'more warning')} about segments or transactions"
 
 
 def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:

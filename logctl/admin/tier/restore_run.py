@@ -181,7 +181,7 @@ class _RestoreRun:
                 return _Resumption(position, end_offset - position.target_offset)
             position = position._replace(ranges=position.ranges + 1, target_offset=target.offset)
         if not target.is_exhausted:
-            detail = f"the partition ends at offset {end_offset}, but the restored records end at {target.offset}"
+            detail = f"the partition ends at offset {end_offset}; the records to restore end at {target.offset}"
             raise other_records(place, detail)
         return _Resumption(position)
 

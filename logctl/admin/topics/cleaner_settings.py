@@ -94,7 +94,8 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
         if topic in triggers and triggers[topic].pid is not None:
             hint = "wait for the other process to finish; it restores the topic's settings"
             raise Declined(
-                f"another logctl process ({triggers[topic].pid}) is triggering the compaction of topic {topic}", hint
+                f"another logctl process (pid {triggers[topic].pid}) is triggering the compaction of topic {topic}",
+                hint,
             )
 
 
@@ -254,7 +255,7 @@ def _restore(
         if others:
             sentence = (
                 f"{' and '.join(others)} of topic {topic} changed while `logctl compact trigger` was running; "
-                "the new value is kept"
+                f"the new {'value is' if len(others) == 1 else 'values are'} kept"
             )
             outcomes[topic] = OperationFailed(sentence, f"run `logctl topic describe {topic}` to check the settings")
     changed = change_settings(cluster, _edits(wanted), deadline, False) if wanted else {}

@@ -344,7 +344,7 @@ def _trigger(
 
 def _still_running(topic: str, sizes: LogSizes) -> str:
     before = sizes.total_before(topic)
-    size = "" if before is None else f"{size_text(before)} before; "
+    size = "" if before is None else f"the topic's size was {size_text(before)}; "
     return triggered(topic, f"{size}compaction is not done yet: `logctl compact watch {topic}` shows the result")
 
 

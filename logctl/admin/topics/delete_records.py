@@ -369,7 +369,7 @@ def _outcome(place: TopicPartition, code: int) -> LogctlError | None:
     hint = ""
     if code == errors.POLICY_VIOLATION:
         hint = "a topic with cleanup.policy=compact cannot be trimmed: add delete to its cleanup.policy first"
-    return refusal(f"cannot trim {place_text(place)}", code, hint=hint)
+    return refusal(f"cannot trim partition {place_text(place)}", code, hint=hint)
 
 
 def _no_leader(place: TopicPartition) -> LogctlError:

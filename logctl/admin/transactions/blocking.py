@@ -45,8 +45,8 @@ class BlockedPartition(NamedTuple):
     def effect(self) -> str:
         if self.topic == OFFSETS_TOPIC:
             return (
-                f"{self.name}: a group's offset commit is pending in the open transaction, so starting group members "
-                "wait for their committed offsets"
+                f"{self.name}: a group's offset commit is pending in the open transaction, so consumers that join "
+                "the group cannot fetch its committed offsets until the transaction ends"
             )
         return (
             f"{self.name}: read_committed consumers wait for the transaction that began at offset "

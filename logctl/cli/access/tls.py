@@ -80,7 +80,10 @@ def init_command(
         warn(warning)
     if not made:
         note(f"all certificates already exist in {place}; add --replace to renew them")
-    note(f"configure each node with ssl.keystore.location={place}/NAME.pem, ssl.truststore.location={place}/ca.pem")
+    note(
+        f"configure each node with ssl.keystore.location={place}/NAME.pem, ssl.truststore.location={place}/ca.pem; "
+        "NAME is the first host name or address in the node's certificate"
+    )
 
 
 LOCAL_NAMES = ("localhost", "127.0.0.1", "::1")

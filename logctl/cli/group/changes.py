@@ -65,6 +65,7 @@ class ExportOffsets(NamedTuple):
             with open(self.path, "w", encoding="utf-8", newline="") as file:
                 file.write(text)
         except OSError as error:
-            raise UsageError(f"--to-file {self.path}: {error}") from None
-        output.note(f"wrote {len(text.splitlines())} offsets to {self.path}")
+            raise UsageError(f"--to-file {self.path}: cannot write the file: {error.strerror}") from None
+        count = len(text.splitlines())
+        output.note(f"wrote {count} {'offset' if count == 1 else 'offsets'} to {self.path}")
         raise typer.Exit(0)

@@ -170,8 +170,8 @@ def install_command(
         there = apache.installed(wanted)
         assert there is not None
         found = there
-    note(f"Apache Kafka {found.version} is in {found.place} ({len(found.jars)} jars), with Java {jdk.version} from "
-         f"{jdk.binary}; next: logctl up --engine apache")  # fmt: skip
+    note(f"Apache Kafka {found.version} is installed in {found.place} ({len(found.jars)} jars), with Java "
+         f"{jdk.version} from {jdk.binary}; next: logctl up --engine apache")  # fmt: skip
 
 
 def _install_flink(version: str | None, kafka_home: Path | None) -> None:
@@ -185,7 +185,10 @@ def _install_flink(version: str | None, kafka_home: Path | None) -> None:
             "leave out --version, or use the SQL gateway of another Flink installation with `logctl sql --flink URL`",
         )
     found = flink_with_progress()
-    note(f"Apache Flink {found.version} is in {found.place} ({len(found.jars)} jars); next: logctl up --with flink")
+    note(
+        f"Apache Flink {found.version} is installed in {found.place} ({len(found.jars)} jars); "
+        "next: logctl up --with flink"
+    )
 
 
 def flink_with_progress() -> Installed:

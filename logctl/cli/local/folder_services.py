@@ -79,7 +79,7 @@ def parse_services(text: str) -> Wanted:
             raise UsageError(f"--with: {kind!r} is not a service", f"choose from {', '.join(DEFAULT_PORTS)}, or none")
         if kind in wanted:
             command = f"logctl {kind} run{' --port PORT' if DEFAULT_PORTS[kind] else ''}"
-            raise UsageError(f"--with names {kind} twice", f"start more instances with `{command}`")
+            raise UsageError(f"--with names the service {kind} twice", f"start more instances with `{command}`")
         if colon and not DEFAULT_PORTS[kind]:
             raise UsageError(f"--with: the service {kind} has no port", f"write {kind} without a port")
         if colon and not (port.isascii() and port.isdecimal() and len(port) <= 5 and int(port) <= 65535):

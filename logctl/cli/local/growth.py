@@ -50,7 +50,7 @@ def options_of_first(folder: Path, node: LocalNode, asked: StartFlags, chosen: S
     if node.is_running:
         if node.diary is None or not node.addresses:
             raise Declined(
-                f"node {node.node_id} runs in the foreground of process {node.pid}, and must be restarted so that "
+                f"node {node.node_id} runs in the foreground (process {node.pid}), and must be restarted so that "
                 "other nodes can reach it",
                 "stop the foreground node with Ctrl-C in its terminal, then repeat this command",
             )
@@ -80,7 +80,8 @@ def refuse_lost_quorum(folder: Path, layout: ClusterLayout) -> None:
     fixed = [member.node_id for member in layout.members if not member.joined]
     if layout.growing and len(fixed) == 1 and identity_of(local_nodes.log_dir_of(folder, fixed[0])) is None:
         raise OperationFailed(
-            f"{local_nodes.log_dir_of(folder, fixed[0])} is missing, and held the only copy of the cluster's metadata",
+            f"the log directory {local_nodes.log_dir_of(folder, fixed[0])}, which held the only copy of the "
+            "cluster's metadata, is missing",
             "restore the directory from a backup, or start a new cluster in another --data folder",
         )
 

@@ -295,7 +295,10 @@ def rehearse_steps(
     going = PlaybookRun(cluster.session, playbook, values, front)
     account = PlaybookAccount(Format.TABLE, is_rehearsal=True)
     account.follow(_with_faults(going.events(planned.whole()), cluster, list(faults)))
-    note(f"the rehearsal of {playbook.name} completed on a temporary test cluster; the real cluster is unchanged")
+    note(
+        f"the rehearsal of playbook {playbook.name} completed on a temporary test cluster; "
+        "the real cluster is unchanged"
+    )
 
 
 def _without_folders(steps: Sequence[PlaybookStep]) -> tuple[PlaybookStep, ...]:

@@ -110,7 +110,9 @@ KafkaHome = Annotated[
 Heap = Annotated[
     str | None,
     typer.Option(
-        "--heap", metavar="SIZE", help="With --engine apache: heap size of each JVM (1g for a new data folder)."
+        "--heap",
+        metavar="SIZE",
+        help="With --engine apache: heap size of each JVM. Default: the size last used with the data folder, or 1g.",
     ),
 ]
 Ephemeral = Annotated[

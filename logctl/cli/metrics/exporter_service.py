@@ -7,6 +7,7 @@ import math
 from contextlib import closing, suppress
 from typing import Final
 
+from logctl.admin.listings.cells import counted
 from logctl.admin.metrics.exporter import ClusterExporter
 from logctl.admin.metrics.reading import ClusterReader, ClusterReading, checked_metadata
 from logctl.admin.metrics.scope import METADATA, ExportScope
@@ -95,7 +96,7 @@ class ExporterService:
         """A part is logged when it becomes incomplete, and when it is complete again."""
         for part, errors in reading.failures.items():
             if part not in self._incomplete:
-                more = f" (and {len(errors) - 1:,} more errors)" if len(errors) > 1 else ""
+                more = f" (and {counted(len(errors) - 1, 'more error')})" if len(errors) > 1 else ""
                 message = f"The metrics of the category '{part}' are incomplete: {errors[0].message}{more}"
                 self._service.log("incomplete", message, part=part)
         for part in sorted(self._incomplete - reading.failures.keys()):

@@ -112,7 +112,7 @@ def setup_command(
     note(f"scrape targets of cluster {monitored.name}: {targets}")
     for warning in warnings:
         warn(warning)
-    note("import the dashboard into Grafana, and start Prometheus; a running Prometheus reads new rules at SIGHUP:")
+    note("import the dashboard into Grafana; send a running Prometheus SIGHUP to load new rules, or start Prometheus:")
     flags = (f"--config.file={folder / 'prometheus.yml'}", f"--storage.tsdb.path={folder / 'data'}")
     write(f"{shlex.join(('prometheus', *flags))} --web.listen-address=127.0.0.1:9090\n")
 

@@ -164,7 +164,7 @@ def _summarize(mirror: str, result: PassResult) -> None:
     for sentence in failures[:_SHOWN_FAILURES]:
         output.warn(neutral(sentence))
     if len(failures) > _SHOWN_FAILURES:
-        output.warn(f"{len(failures) - _SHOWN_FAILURES} more problems are not shown")
+        output.warn(f"only the first {_SHOWN_FAILURES} of the mirror's {len(failures):,} problems are shown")
     if failures:
         counts = {"stopped partition": len(result.stops), "other problem": len(result.problems)}
         found = " and ".join(counted(count, noun) for noun, count in counts.items() if count)

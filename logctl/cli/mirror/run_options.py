@@ -61,7 +61,7 @@ def _read_file(path: str) -> dict[str, Any]:
             document[name] = value = str(value)
         if type(value) is not kind or (isinstance(value, list) and not all(isinstance(item, str) for item in value)):
             quote = "quote any name that YAML would read as a number" if kind in (str, list) else ""
-            raise UsageError(f"{path}: {name} must be {_KINDS[kind]}", quote)
+            raise UsageError(f"{path}: the field `{name}` must be {_KINDS[kind]}", quote)
     if document.get("topics") == []:
         raise UsageError(
             f"{path}: the field `topics` is empty", "name a topic, or leave the field out to copy all topics"

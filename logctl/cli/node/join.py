@@ -275,7 +275,7 @@ def _listeners(given: Sequence[str], voter: bool, controllers: str) -> dict[str,
     if not of_broker or (voter and controllers not in names):
         raise UsageError(
             f"a node that joins needs a listener for clients, and with --voter also the listener {controllers}",
-            "--listener PLAINTEXT://HOST:9092" + (f" --listener {controllers}://HOST:19092" if voter else ""),
+            "give --listener PLAINTEXT://HOST:9092" + (f" --listener {controllers}://HOST:19092" if voter else ""),
         )
     return {"listeners": ",".join(given)} | ({"inter.broker.listener.name": of_broker[-1]} if of_broker[1:] else {})
 
@@ -321,7 +321,9 @@ def _write(config: Path, settings: Mapping[str, str]) -> None:
         config.parent.mkdir(parents=True, exist_ok=True)
         local_nodes.write_private(config, text)
     except OSError as error:
-        raise OperationFailed(f"{config} cannot be written: {error.strerror}", "name another --directory") from error
+        raise OperationFailed(
+            f"the node's settings file {config} cannot be written: {error.strerror}", "name another --directory"
+        ) from error
     note(f"the node's settings are in {config}; to start the node later, run `logctl node start --config {config}`")
 
 

@@ -246,7 +246,7 @@ def exec_command(
 
         def judged(done: RemoteDone) -> RemoteEvent:
             cause = f": {last_lines(done.error_text)}" if last_lines(done.error_text) else ""
-            failed = OperationFailed(f"{done.host}: {command[0]} ended with exit code {done.code}{cause}")
+            failed = OperationFailed(f"{done.host}: `{command[0]}` ended with exit code {done.code}{cause}")
             return RemoteFailed(done.host, failed) if done.code else done
 
         return _shown(events, names, judged)

@@ -153,7 +153,7 @@ def feed(producer: Producer, source: Source, interrupts: intake.Interrupts, prog
 
 def _summary(topic: str, tally: Tally, acks: int) -> str:
     verb = "sent, unacknowledged," if acks == 0 else "acknowledged"
-    said = [f"{tally.acknowledged:,} {'record' if tally.acknowledged == 1 else 'records'} {verb} in {topic}"]
+    said = [f"{tally.acknowledged:,} {'record' if tally.acknowledged == 1 else 'records'} {verb} in topic {topic}"]
     if offsets := offsets_text(tally):
         said.append(offsets)
     for count, what in ((tally.failed, "refused"), (tally.unknown, "of unknown outcome"), (tally.unsent, "not sent")):

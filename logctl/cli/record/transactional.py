@@ -112,8 +112,9 @@ def _abort(transaction: TransactionalProducer, topic: str) -> None:
         reason = error.message if isinstance(error, LogctlError) else "interrupted"
         output.note(f"no record was committed in topic {topic}")
         output.warn(
-            f"the transaction's abort was not confirmed ({reason}); read_committed consumers of {topic} may wait until "
-            f"the transaction times out, or until you run `{_command('txn terminate', transaction.transactional_id)}`"
+            f"the transaction's abort was not confirmed ({reason}); read_committed consumers of topic {topic} may wait "
+            "until the transaction times out, or until you run "
+            f"`{_command('txn terminate', transaction.transactional_id)}`"
         )
         return
     output.note(f"the transaction was aborted: no record was committed in topic {topic}")

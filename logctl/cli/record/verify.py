@@ -36,7 +36,7 @@ class FoundFinding(TypedDict):
 
 
 class VerifiedPartition(TypedDict):
-    name: Annotated[str, "topic-partition"]
+    name: Annotated[str, "the topic name and partition number, such as orders-0"]
     topic: str
     partition: int
     start: Annotated[int, "the first offset that was read"]
@@ -185,7 +185,7 @@ def _compacted(session: Session, topics: list[str]) -> dict[str, bool]:
             found[topic] = any("compact" in (one.value or "") for one in settings)
         except LogctlError as error:
             found[topic] = True
-            output.warn(f"{error.message}; offset gaps in {topic} are assumed to come from compaction")
+            output.warn(f"{error.message}; offset gaps in topic {topic} are assumed to come from compaction")
     return found
 
 
@@ -237,7 +237,7 @@ def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | 
             output.note(said if finding.wrong else f"note: {said}")
         more = sum(check.problems.values()) - len(check.findings)
         if more:
-            output.note(f"{topic}-{number}: {count_text(more)} more findings are not shown")
+            output.note(f"{topic}-{number}: further findings that are not shown: {count_text(more)}")
     if result is None:
         return
     counts: tuple[tuple[int, str, list[int]], ...] = (
@@ -246,9 +246,10 @@ def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | 
         (result.reordered, "out of order", []),
         (result.strangers, "not in the --sent file", []),
     )
-    parts = [f"{count_text(result.stored)} of {count_text(result.sent)} values in the --sent file stored as sent"]
+    parts = [f"{count_text(result.stored)} of {count_text(result.sent)} values in the --sent file are stored as sent"]
     for count, what, lines in counts:
-        where = f" (lines {', '.join(map(str, lines))}{', ...' if count > len(lines) else ''})" if lines else ""
+        noun = "line" if count == 1 else "lines"
+        where = f" ({noun} {', '.join(map(str, lines))}{', ...' if count > len(lines) else ''})" if lines else ""
         parts += [f"{count_text(count)} {what}{where}"] if count else []
     output.note("; ".join(parts))
 

@@ -21,7 +21,7 @@ def announcer(
             announced.add(address)
             if progress is not None:
                 progress.clear()
-            output.note(f"throttled: a quota on {address} delays this client by {duration_text(wait_s * 1000)}")
+            output.note(f"throttled: a quota on broker {address} delays this client by {duration_text(wait_s * 1000)}")
         elif progress is not None and progress.due():
             before = f"{so_far()}, " if so_far is not None else ""
             progress.show_line(f"{before}throttled for {duration_text(wait_s * 1000)} more")

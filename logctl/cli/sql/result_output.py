@@ -173,7 +173,7 @@ class NameResultWriter(ResultWriter):
         names = [name.lower() for name in self._names]
         if len(names) > 1 and "name" not in names:
             raise UsageError(
-                f"-o name prints one column, but the result has {len(names)} columns and none is called name",
+                f"-o name prints one column, but the result has {len(names)} columns and none is called 'name'",
                 "select one column, or use -o csv",
             )
         self._index = names.index("name") if "name" in names else 0

@@ -32,7 +32,8 @@ def for_apache(entries: Sequence[ConfigFileEntry]) -> dict[str, str]:
     if not settings.voters and not settings.seeds:
         raise UsageError(
             f"Apache Kafka cannot run node {settings.node_id} without the address of its controller quorum",
-            "set controller.listener.names and controller.quorum.voters, and add the controller listener to listeners",
+            "set controller.listener.names and controller.quorum.voters, and add the controller listener to "
+            "`listeners`",
         )
     if (mode := settings.text("ssl.mode")) != "require":
         raise UsageError(

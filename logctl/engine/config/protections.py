@@ -26,8 +26,8 @@ _OPENSSL: Final = "remove the setting, and restrict TLS with ssl.enabled.protoco
 PROTECTIONS: Final = {
     "authorizer.class.name": Protection(f"set authorizer.class.name={STANDARD}", (STANDARD,)),
     "principal.builder.class": Protection("use ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules"),
-    "create.topic.policy.class.name": Protection("restrict topic creation with ACLs for the operation create"),
-    "alter.config.policy.class.name": Protection("restrict config changes with ACLs for the operation alter-configs"),
+    "create.topic.policy.class.name": Protection("restrict topic creation with ACLs for the `create` operation"),
+    "alter.config.policy.class.name": Protection("restrict config changes with ACLs for the `alter-configs` operation"),
     "client.quota.callback.class": Protection("use `logctl quota set`"),
     "max.decompressed.message.bytes": Protection("use message.max.bytes, which limits the compressed size of a batch"),
     "sasl.server.callback.handler.class": Protection(

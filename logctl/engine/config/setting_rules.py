@@ -148,7 +148,7 @@ def _protocols(read: Read) -> str | None:
 def _early_listeners(read: Read) -> str | None:
     known = {text.partition("://")[0].upper() for text in _items(read, "listeners")}
     strange = [name for name in _items(read, "early.start.listeners") if name.upper() not in known]
-    return f"early.start.listeners has names that are not in listeners: {', '.join(strange)}" if strange else None
+    return f"early.start.listeners has names that are not in `listeners`: {', '.join(strange)}" if strange else None
 
 
 _RULES: Final[dict[tuple[str, ...], Callable[[Read], str | None]]] = {

@@ -451,7 +451,7 @@ class Settings:
             others = f"there are {len(voters)} voters" if voters else "the quorum has other members"
             raise UsageError(
                 f"{place if voters else self.place(_SEEDS)}: {others}, but this node has no controller listener",
-                "name a listener in controller.listener.names and give its address in listeners",
+                "name a listener in controller.listener.names and give its address in `listeners`",
             )
         if len(voters) > 1 or self.joins or self.controller_listeners:
             self._take_cluster_defaults()
@@ -469,7 +469,7 @@ class Settings:
         if self.is_broker and not self.listeners:
             raise UsageError(
                 f"{self.place('listeners')}: a broker needs a listener for clients, but has only controller listeners",
-                "add a client listener to listeners, for example PLAINTEXT://127.0.0.1:9092",
+                "add a client listener to `listeners`, for example PLAINTEXT://127.0.0.1:9092",
             )
         for one in (*self.listeners, *self.controller_listeners):
             listener_settings.check(self, one, self.place("listeners"))

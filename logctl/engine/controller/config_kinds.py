@@ -80,7 +80,7 @@ def _check_minimum(name: str, after: Values) -> None:
             errors.INVALID_CONFIG, f"{_LEAST} cannot be set for one broker alone {rest}: set it for all brokers"
         )
     if _LEAST not in after:
-        raise WireError(errors.INVALID_CONFIG, f"{_LEAST} of all brokers cannot be removed {rest}: set another value")
+        raise WireError(errors.INVALID_CONFIG, f"The cluster-wide {_LEAST} cannot be removed {rest}: set another value")
 
 
 def _check_named(what: str) -> Callable[[Controller, str], None]:

@@ -179,7 +179,10 @@ def _partition_change(draft: Draft, record: Any) -> None:
     partitions = draft.partitions(record.topic_id)
     before = partitions.get(record.partition_id)
     if before is None:
-        raise InconsistentRecord(f"a record changes partition {record.partition_id}, which does not exist")
+        raise InconsistentRecord(
+            f"a record changes partition {record.partition_id}, which does not exist in the topic with id "
+            f"{record.topic_id.hex()}"
+        )
     partitions[record.partition_id] = changed(before, record, draft.shared)
 
 

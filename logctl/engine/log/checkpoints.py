@@ -68,7 +68,7 @@ def parse_lines(data: bytes, fields: int) -> list[list[str]]:
         raise ValueError("the second line is not the number of entries")
     rows = [line.split() for line in lines[2:] if line.strip()]
     if len(rows) != int(lines[1]):
-        raise ValueError(f"the file declares {lines[1].strip()} entries, but has {len(rows)}")
+        raise ValueError(f"the file gives its number of entries as {lines[1].strip()}, but has {len(rows)}")
     if any(len(row) != fields for row in rows):
         raise ValueError(f"a line does not have {fields} fields")
     return rows

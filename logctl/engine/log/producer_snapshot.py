@@ -69,7 +69,7 @@ def decode(data: bytes) -> ProducerStates:
     if crc32c(memoryview(data)[_COVERED:]) != crc:
         raise ValueError("the file does not match its checksum")
     if len(data) != _HEADER.size + count * _ENTRY.size:
-        raise ValueError(f"the header's count of {count} producers does not match the file size of {len(data)} bytes")
+        raise ValueError(f"the header's producer count ({count}) does not match the file size of {len(data)} bytes")
     states = ProducerStates()
     for entry in _ENTRY.iter_unpack(data[_HEADER.size :]):
         producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction_start = entry

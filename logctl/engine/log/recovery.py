@@ -228,7 +228,7 @@ class Recovery:
             segments[-1].seal() if segments[-1].exists else segments.pop()
             put_back(self._disk, self._path, bases)
             segments += [self._segment(base) for base in bases]
-            what = f"{len(bases)} *.damaged segments in {self._path}, from offset {bases[0]} on"
+            what = f"The *.damaged segments in {self._path} (count: {len(bases)}), from offset {bases[0]} on"
             self._notes.append(f"{what}, were restored to the log, because they continue where the log ended")
         return len(bases)
 

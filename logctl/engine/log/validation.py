@@ -98,7 +98,8 @@ def _check_header_from_client(header: BatchHeader) -> None:
         )
     if header.count != header.last_offset_delta + 1:
         raise InvalidRecord(
-            f"A batch of {header.count} records spans {header.last_offset_delta + 1} offsets, not one offset per record"
+            f"A batch has {header.count} record(s) but spans {header.last_offset_delta + 1} offset(s); "
+            "each record must have exactly one offset"
         )
     if header.producer_id >= 0 and header.base_sequence < 0:
         raise InvalidRecord(
@@ -129,7 +130,7 @@ def _check_timestamps(batch: memoryview, summary: RecordSummary, config: LogConf
         if record.timestamp != records.NO_TIMESTAMP and not earliest <= record.timestamp <= latest
     ]
     if refused:
-        message = f"{len(refused)} records have timestamps further from the broker's clock than the topic allows"
+        message = f"{len(refused)} record(s) have a timestamp further from the broker's clock than the topic allows"
         raise RecordsRefused(errors.INVALID_TIMESTAMP, message, refused[:_SHOWN_RECORDS])
 
 

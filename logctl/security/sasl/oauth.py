@@ -100,7 +100,8 @@ def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, ca_file:
             return str(endpoint.request(headers, body=form).get("access_token") or "")
         except HttpRefusal as status:
             raise AccessDenied(
-                f"{url} refuses client {client_id!r}: {status}", "check the OAuth client id, client secret and scope"
+                f"the OAuth token endpoint {url} refuses client {client_id!r}: {status}",
+                "check the OAuth client id, client secret and scope",
             ) from None
         except ValueError as error:
             raise Unreachable(f"{url} did not return a token: {error}", f"check {ENDPOINT}") from None

@@ -113,7 +113,7 @@ class StatusReporter:
             self._log("stopped", f"Copying {sentence}")
         going_on = sorted(at for at in before.keys() - stops.keys() if at in status.partitions)
         for topic, numbers in by_topic(going_on).items():
-            self._log("resumed", f"Copying {topic}:{','.join(map(str, numbers))} continues")
+            self._log("resumed", f"The mirror resumes copying {topic}:{','.join(map(str, numbers))}")
         for area, problem, advice in status.problems:
             if area != "instance" and (area, problem, advice) not in self._problems:  # the runtime logs the others
                 self._log(area, f"Problem: {problem}{f'; {advice}' if advice else ''}")

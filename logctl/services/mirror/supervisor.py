@@ -275,8 +275,8 @@ class MirrorSupervisor:
                     return progress
                 if log_due.expired:
                     log_due.renew()
-                    left = f"{progress.offsets_left:,} offsets are left in {progress.partitions_left:,} partitions"
-                    self._service.log("progress", f"Copied {copied.records:,} records; {left}")
+                    left = f"offsets left: {progress.offsets_left:,}; partitions left: {progress.partitions_left:,}"
+                    self._service.log("progress", f"Records copied: {copied.records:,}; {left}")
                 self._lifetime.pause(min(1.0, 10 * (time.monotonic() - started_s)))  # many partitions take longer
             self._lifetime.pause(_PASS_TURN_S)
         raise Cancelled(f"mirror {self._mirror} was stopped")
@@ -358,6 +358,6 @@ class MirrorSupervisor:
             found.append(Problem(self._error.message, explained(self._error, self._mirror).hint or waits))
         found += [Problem(one.problem, one.advice or waits) for one in self._problems() if one.area == "instance"]
         if stops := self._reporter.stops:
-            count = f"{len(stops)} partitions have" if len(stops) > 1 else "1 partition has"
-            found.append(Problem(f"{count} stopped", f"see `logctl mirror status {self._mirror}`"))
+            count = f"{len(stops)} partitions" if len(stops) > 1 else "1 partition"
+            found.append(Problem(f"copying has stopped for {count}", f"see `logctl mirror status {self._mirror}`"))
         self._service.report_problem(found[0] if found else None)

@@ -92,7 +92,7 @@ def flag(request: web.Request, *names: str) -> bool:
     values = {name: request.query.get(name, "").lower() for name in names}
     for name, value in values.items():
         if value not in ("true", "false", ""):
-            raise RegistryError(Code.BAD_REQUEST, f"The query parameter {name} must be true or false")
+            raise RegistryError(Code.BAD_REQUEST, f"The query parameter {name!r} must be true or false")
     return "true" in values.values()
 
 
@@ -107,7 +107,7 @@ def page(request: web.Request, items: list[Item]) -> list[Item]:
     """A negative limit means no limit."""
     offset, limit = request.query.get("offset", "0"), request.query.get("limit", "-1")
     if not (_INTEGER.fullmatch(offset) and _INTEGER.fullmatch(limit)) or int(offset) < 0:
-        message = "The query parameters offset and limit must be whole numbers, and offset must be at least 0"
+        message = "The query parameters 'offset' and 'limit' must be whole numbers, and 'offset' must be at least 0"
         raise RegistryError(Code.BAD_REQUEST, message)
     return items[int(offset) :] if int(limit) < 0 else items[int(offset) : int(offset) + int(limit)]
 
@@ -189,7 +189,7 @@ def _number(body: Mapping[str, Any], name: str, code: Code) -> int | None:
 def _object_field(body: Mapping[str, Any], name: str) -> str | None:
     value = body.get(name)
     if value is not None and (not isinstance(value, dict) or _is_deeper(value, MAX_METADATA_NESTING)):
-        message = f"Invalid schema: {name} must be a JSON object nested at most {MAX_METADATA_NESTING} levels deep"
+        message = f"Invalid schema: {name!r} must be a JSON object nested at most {MAX_METADATA_NESTING} levels deep"
         raise RegistryError(Code.INVALID_SCHEMA, message)
     return sorted_json(value)
 

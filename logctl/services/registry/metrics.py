@@ -78,7 +78,7 @@ class RegistryMetrics(ServiceMetrics):
             "logctl_registry_leader", "gauge", "1 while this registry instance is elected to write the schemas topic."
         ).add(store.is_writer)
         yield Family(
-            "logctl_registry_write_problem", "gauge", "1 while this registry instance cannot write schemas."
+            "logctl_registry_write_problem", "gauge", "1 while a fault blocks this instance's schema writes."
         ).add(store.problem is not None)
         subjects = [versions.copy().values() for versions in store.state.subjects.copy().values()]
         live = [[version.id for version in versions if not version.deleted] for versions in subjects]

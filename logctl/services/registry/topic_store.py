@@ -204,8 +204,9 @@ class TopicStore:
         start_offset = self._reader.start_offset
         if not self.loaded.done() and (warning := check_content(state, topic, start_offset, self._skipped)):
             self._log("warning", warning)
-        skipped = f", and skipped {self._skipped:,} records" if self._skipped else ""
-        self._log("loaded", f"Loaded {len(state.by_id):,} schemas in {len(state.subjects):,} subjects{skipped}")
+        skipped = f", skipped records: {self._skipped:,}" if self._skipped else ""
+        counts = f"schemas: {len(state.by_id):,}, subjects: {len(state.subjects):,}{skipped}"
+        self._log("loaded", f"Loaded topic {topic} ({counts})")
         self._on_loop(self._replace_state, state, self._reader.position, cluster.cluster_id or "")
 
     def _apply(self, state: RegistryState, records: Iterable[Record]) -> None:

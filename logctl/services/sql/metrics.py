@@ -52,9 +52,11 @@ class SqlMetrics(ServiceMetrics):
             ("query", "state"),
             [((query, state), state == present) for query, present in states.items() for state in _STATES],
         )  # fmt: skip
-        read = Family("logctl_sql_query_read_records_total", "counter", "Records read.", _QUERY)
-        written = Family("logctl_sql_query_written_records_total", "counter", "Results written.", _QUERY)
-        skipped = Family("logctl_sql_query_skipped_records_total", "counter", "Records skipped.", ("query", "reason"))
+        read = Family("logctl_sql_query_read_records_total", "counter", "Input records that the query read.", _QUERY)
+        written = Family("logctl_sql_query_written_records_total", "counter", "Results that the query wrote.", _QUERY)
+        skipped = Family(
+            "logctl_sql_query_skipped_records_total", "counter", "Records that the query skipped.", ("query", "reason")
+        )
         failures = Family("logctl_sql_query_failures_total", "counter", "Query runs that ended in an error.", _QUERY)
         rows = Family("logctl_sql_query_state_rows", "gauge", "Rows in the query's local state.", _QUERY)
         for worker in workers:

@@ -192,7 +192,8 @@ class _QueryStages:
         if len(key_columns) != 1 or not isinstance(tree, exp.Column) or tree.name != key_columns[0].name:
             raise unsupported(f"a join with table {join.right.name} on anything but a single-column primary key")
         if join.left_key.type != key_columns[0].type or join.right_key.type != key_columns[0].type:
-            raise unsupported(f"a join with {join.right.name} on keys of different types", "cast the stream's key")
+            hint = "cast the stream's key"
+            raise unsupported(f"a join with table {join.right.name} on keys of different types", hint)
         version_time, columns = table.event_time(1), [f"{sql} AS {name}" for sql, name in self._selected["r"].items()]
         self._views.append(
             f"CREATE TEMPORARY VIEW versions AS SELECT {', '.join([KEY_FIELD, version_time, *columns])} FROM ("

@@ -206,7 +206,7 @@ def _spelled_type(type_: str, spellings: FieldSpellings, *, is_single: bool) -> 
     for name, part in type_rules.struct_fields(type_).items():
         names = (spellings.seen(name) or [name]) if is_single else spellings.likely(name)
         if is_single and len(names) > 1:
-            raise unsupported(f"a JSON field spelled both {names[0]} and {names[1]} inside an array or a map")
+            raise unsupported(f"a JSON field spelled both {names[0]!r} and {names[1]!r} inside an array or a map")
         fields |= dict.fromkeys(names, _spelled_type(part, spellings.below(name, part), is_single=is_single))
     return f"ROW<{', '.join(f'{flink_name(name)} {part}' for name, part in fields.items())}>"
 

@@ -202,7 +202,8 @@ class _Compiler:
             return SqlExpression(f"list_extract({owner.sql}, {index.sql})", types.element_type(owner.type))
         if family(owner.type) == "MAP" and index.type == "VARCHAR":
             return SqlExpression(f"map_extract_value({owner.sql}, {index.sql})", types.element_type(owner.type))
-        message = f"{ksql_type_name(owner.type)} cannot be indexed with a value of type {ksql_type_name(index.type)}."
+        owner_type, index_type = ksql_type_name(owner.type), ksql_type_name(index.type)
+        message = f"A value of type {owner_type} cannot be indexed with a value of type {index_type}."
         raise refusal(node, message, "Index an ARRAY with a number from 1, and a MAP with a STRING.")
 
     def array(self, node: exp.Array) -> SqlExpression:

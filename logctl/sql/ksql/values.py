@@ -23,7 +23,8 @@ from logctl.sql.ksql.tokens import repeated_name
 class _NoColumns:
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         if isinstance(node, exp.Column) or is_aggregate(node):
-            raise refusal(node, f"VALUES takes constants, not {node.name}.", "Write a string in single quotes.")
+            message = f"VALUES takes constants, but {node.name} is read as a column or an aggregate."
+            raise refusal(node, message, "Write a string in single quotes.")
         return None
 
 
@@ -39,7 +40,8 @@ def values_query(statement: InsertValues, relation: SqlRelation, now_ms: int) ->
     rows = []
     for row in statement.rows:
         if len(row) != len(names):
-            raise refusal(row[0], f"The row has {len(row)} values for the {len(names)} columns {', '.join(names)}.")
+            message = f"The row needs one value for each column ({', '.join(names)}), but has {len(row)}."
+            raise refusal(row[0], message)
         given = dict(zip(names, row, strict=True))
         for name in ("ROWTIME", *(key.name for key in relation.key_columns if relation.kind == "TABLE")):
             if isinstance(given.get(name), exp.Null):
@@ -79,7 +81,7 @@ def _value(node: exp.Expression, type_: str, column: str) -> str:
     number = _written_number(node)
     fits = _holds(type_, number) if number is not None else types.common_type(type_, value.type) == type_
     if sql is None or not fits:
-        given = types.ksql_type_name(value.type) if number is None else number
+        given = f"a value of type {types.ksql_type_name(value.type)}" if number is None else number
         message = f"A value for the column {column} must fit the type {types.ksql_type_name(type_)}; {given} does not."
         raise refusal(node, message, "Correct the value, or convert it with CAST.")
     return sql

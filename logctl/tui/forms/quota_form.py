@@ -69,7 +69,7 @@ class QuotaForm(HandMadeForm):
         about = "The quota's entity type. IP quotas limit only the connection rate."
         fields = [FormField("of", "Quota of", FieldKind.CHOICE, about, "", kinds)]
         for name, (label, _) in _ENTITIES.items():
-            about = f"The entity that the quota limits; {DEFAULT_ENTITY} means each one without its own quota."
+            about = f"The entity to limit; {DEFAULT_ENTITY} means each entity without its own quota."
             fields.append(
                 FormField(
                     name,

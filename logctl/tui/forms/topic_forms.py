@@ -88,7 +88,7 @@ class CreateTopicForm(HandMadeForm):
             FormField(
                 "topics", "Name", FieldKind.LIST, "Use letters, digits, '.', '_' and '-'.", "required", comma=ANY_COMMA
             ),
-            typed("partitions", "Partitions", "Number of partitions; also the maximum of active consumers per group."),
+            typed("partitions", "Partitions", "Number of partitions, which limits the active consumers per group."),
             typed("replication_factor", "Replicas", "Copies of each partition, at most one per broker."),
             typed("retention", "Retention", f"How long records are kept: 12h, 7d or {_FOREVER}."),
             FormField("policy", "Cleanup", FieldKind.CHOICE, cleanup, options=_POLICIES),

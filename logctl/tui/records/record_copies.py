@@ -55,7 +55,7 @@ def export(
     except FileExistsError:
         raise UsageError(f"the export file {path} already exists") from None
     except OSError as error:
-        raise UsageError(f"{path} cannot be written: {(error.strerror or str(error)).lower()}") from None
+        raise UsageError(f"cannot write the export file {path}: {(error.strerror or str(error)).lower()}") from None
     return count
 
 

@@ -179,7 +179,7 @@ def progress_text(browsing: TopicBrowsing) -> str:
         return neutral("; ".join(filter(None, said)))
     parts = [browsing.notice, *page.notices[-1:]]
     if page.offline:
-        parts.append(f"without {counted(len(page.offline), 'offline partition')}")
+        parts.append(f"{counted(len(page.offline), 'offline partition')} not read")
     if browsing.search_text:
         rate = rate_count_text(done.records / done.seconds, "records") if done.seconds > 0 else ""
         covered = f"searched {done.covered:,} of {done.total:,} offsets" if done.total else "searching"

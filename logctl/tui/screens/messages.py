@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
+from logctl.admin.listings.cells import counted
 from logctl.client.positions import parse_position
 from logctl.errors import LogctlError, UsageError
 from logctl.tui.control.actions import NOTHING, ONE, SOME, Action, Dashboard
@@ -119,7 +120,7 @@ def _copy(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
     cast("DashboardApp", dashboard).copy_to_clipboard(json_lines(_browsing(dashboard).topic, _records(items)))
     dashboard.say(
-        f"copied {len(items)} records as JSON lines" if len(items) > 1 else f"copied {items[0]['name']} as JSON"
+        f"copied {len(items)} records as JSON lines" if len(items) > 1 else f"copied record {items[0]['name']} as JSON"
     )
 
 
@@ -141,7 +142,7 @@ def _export(dashboard: Dashboard, items: Sequence[Item]) -> None:
         return ""
 
     lines = ["Writes one JSON line per record, in the format of `logctl record produce --json`."]
-    title = f"Export {len(records):,} {'marked' if table.marks else 'shown'} records"
+    title = f"Export {counted(len(records), 'marked record' if table.marks else 'shown record')}"
     app.push_screen(AskScreen(title, lines, take, text=f"{browsing.topic}.jsonl"))
 
 
@@ -154,7 +155,7 @@ def _exported(
 ) -> str:
     from logctl.tui.records.record_copies import export
 
-    return f"wrote {export(path, topic, records, whole, replace=replace):,} records to {path}"
+    return f"wrote {counted(export(path, topic, records, whole, replace=replace), 'record')} to {path}"
 
 
 def _in_thread(app: DashboardApp, work: Callable[[], str]) -> None:

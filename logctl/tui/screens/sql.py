@@ -88,7 +88,7 @@ class SqlView(ResourceView):
         Action("sql.again", "Run again", _ask_again, "r"),
         Action("sql.stop", "Stop", lambda dashboard, items: _last_run(dashboard).stop(), "x"),
         Action("sql.copy", "Copy as JSON", _copy, "c", SOME),
-        Action("sql.messages", "Show the statement and its messages", _show_messages, "M", hint=False),
+        Action("sql.messages", "Show the statement and its warnings", _show_messages, "M", hint=False),
     )
     draft = ""
     """The last statement that was submitted here, also if it was refused."""

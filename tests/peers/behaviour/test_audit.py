@@ -47,7 +47,7 @@ def test_what_somebody_else_changed_since_is_not_overwritten(
     reference.admin.alter_configs([change], raise_on_unknown=False)
     for words in (("audit", "undo", "last"), ("audit", "resume", "last"), ("config", "set", "--plan", str(plan))):
         stale = logctl(*words, code=9)
-        assert "is 80000" in stale.err
+        assert "is now 80000" in stale.err
     assert own_settings(reference, name) == {"segment.ms": "80000"}
     assert json.loads(plan.read_text())["cluster_id"] == logctl("topic", "list", "-o", "json").json["cluster_id"]
 

@@ -120,7 +120,8 @@ def test_a_feature_is_lowered_and_raised_again(logctl: Logctl, reference: Refere
 
 
 def test_features_that_cannot_be_changed_so_are_refused(logctl: Logctl) -> None:
-    assert "is above 7" in logctl("cluster", "feature-upgrade", "metadata.version=7", "-y", code=1).err
+    lower = logctl("cluster", "feature-upgrade", "metadata.version=7", "-y", code=1)
+    assert "is above the requested level 7" in lower.err
     assert "has no feature moon.version" in logctl("cluster", "feature-upgrade", "moon.version=1", "-y", code=1).err
     assert "has the form feature=level" in logctl("cluster", "feature-upgrade", "moon.version", code=2).err
     assert "not both" in logctl("cluster", "feature-upgrade", "a=1", "--release", "4.3", code=2).err

@@ -134,7 +134,7 @@ def test_a_log_in_the_active_segment_is_held_and_a_trigger_gives_its_sizes(logct
     assert logctl("compact", "status", name, "--columns", "STATE,DIRTY", "--no-headers").out.split() == ["held", "-"]
     assert re.search(r"; \d{3}\.\d KiB before, \d\.\d KiB now", logctl("compact", "trigger", name, "--wait", "-y").err)
     assert "each record is already the newest of its key" in logctl("compact", "trigger", name, "--wait", "-y").err
-    assert "KiB before; compaction is not done yet" in logctl("compact", "trigger", name, "-y").err
+    assert "KiB; compaction is not done yet" in logctl("compact", "trigger", name, "-y").err
 
 
 @only("ours")

@@ -53,7 +53,7 @@ def test_entries_come_and_go_without_touching_others(logctl: Logctl, topic: str)
     done = logctl("config", "append", "--topic", topic, "cleanup.policy=compact", "-y")
     assert done.err.endswith(f"changed topic {topic}: cleanup.policy=delete,compact\n")
     again = logctl("config", "append", "--topic", topic, "cleanup.policy=compact")
-    assert again.err == f"compact is already in cleanup.policy on topic {topic}; nothing to do\n"
+    assert again.err == f"cleanup.policy on topic {topic} already contains compact; nothing to do\n"
     logctl("config", "subtract", "--topic", topic, "cleanup.policy=delete")
     assert settings(logctl, "--topic", topic) == {"cleanup.policy": "compact"}
     refused = logctl("config", "append", "--topic", topic, "retention.ms=5", code=1)

@@ -254,8 +254,8 @@ def test_what_is_lost_or_doubled_is_counted_and_is_a_failure(logctl: Logctl, fre
     (tmp_path / "sent").write_text("a\nb\nc\nd\n")
     logctl("record", "produce", name, stdin="c\na\nd\nd\n")
     done = logctl("record", "verify", name, "--sent", str(tmp_path / "sent"), code=1)
-    stored = "2 of 4 values in the --sent file stored as sent"
-    assert f"{stored}; 1 lost (lines 2); 1 duplicated (lines 4); 1 out of order\n" in done.err
+    stored = "2 of 4 values in the --sent file are stored as sent"
+    assert f"{stored}; 1 lost (line 2); 1 duplicated (line 4); 1 out of order\n" in done.err
     assert done.out.splitlines()[0].split()[:2] == ["TOPIC", "PARTITION"]
 
 
@@ -347,8 +347,8 @@ def test_writing_goes_on_when_a_quota_has_it_wait_for_longer_than_the_timeout(lo
         done = logctl("record", "produce", name, "--timeout", "2s", stdin=values)
     finally:
         logctl("quota", "unset", "--client", "logctl", "producer_byte_rate", "-y")
-    assert "throttled: a quota on 127.0.0.1" in done.err
-    assert f"1,000 records acknowledged in {name}" in done.err
+    assert "throttled: a quota on broker 127.0.0.1" in done.err
+    assert f"1,000 records acknowledged in topic {name}" in done.err
 
 
 @only(OURS)
@@ -361,4 +361,4 @@ def test_a_request_that_was_sent_before_a_throttle_outlasts_the_timeout(logctl: 
         done = logctl("record", "produce", name, "--timeout", "2s", stdin=values)
     finally:
         logctl("quota", "unset", "--client", "logctl", "producer_byte_rate", "-y")
-    assert f"54,000 records acknowledged in {name}" in done.err
+    assert f"54,000 records acknowledged in topic {name}" in done.err

@@ -220,7 +220,7 @@ class _Reader:
         if self.rest_begins("=") or self.rest_begins("!") or self.rest_begins("<=") or self.rest_begins("<!"):
             raise InvalidPattern("look-around is not supported")
         if self.take("P<") or self.take("<"):
-            name = self.until(">", "a group's name")
+            name = self.until(">", "a capture group's name")
             if not name.isidentifier():
                 raise InvalidPattern(f"{name!r} is not a valid name for a capture group")
             return True

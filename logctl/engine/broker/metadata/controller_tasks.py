@@ -190,13 +190,13 @@ class ControllerTasks:
 
     def _rebalanced(self, decision: Decision[Any]) -> None:
         if decision.response:
-            self._log_event("controller", f"{decision.response} partitions are led by their preferred replica again")
+            self._log_event("controller", f"Elected preferred leaders for {decision.response} partition(s)")
         if decision.response == MOST_AT_ONCE:
             self._rebalance_ms = self._metadata.clock() + _CONTINUE_MS
 
     def _elected(self, decision: Decision[Any]) -> None:
         if decision.response:
-            self._log_event("controller", f"Elected leaders for {decision.response} leaderless partitions")
+            self._log_event("controller", f"Elected leaders for {decision.response} leaderless partition(s)")
         if decision.response == MOST_AT_ONCE:
             self._unclean_election_ms = self._metadata.clock() + _CONTINUE_MS
 

@@ -201,7 +201,7 @@ class VoterChanges:
         return found
 
     def _check_who_answers(self, voter: VoterNode, at: VoterEndpoint, response: Any) -> None:
-        who = f"Node {voter.node_id} cannot be added: at {at.host}:{at.port}"
+        who = f"Node {voter.node_id} cannot be added as a voter: at {at.host}:{at.port}"
         if response is None:
             raise WireError(errors.REQUEST_TIMED_OUT, f"{who} no controller answers")
         code = response.error_code or next((one.partitions[0].error_code for one in response.topics), errors.NONE)
@@ -230,10 +230,11 @@ class VoterChanges:
         self._note(VoterNode(raft.node_id, raft.directory_id, self._addresses.own, 0, NEWEST_KRAFT_VERSION))
         silent = [voter for voter in raft.voters if voter not in self._told]
         if silent:
+            named = " and ".join(f"voter {voter}" for voter in silent)
             raise WireError(
                 errors.INVALID_UPDATE_VERSION,
-                f"kraft.version cannot be set to {level}: voter {', '.join(map(str, silent))} has not reported its "
-                "directory id and addresses yet; every voter must be running",
+                f"kraft.version cannot be set to {level}: the directory id and addresses of {named} have not been "
+                "reported yet; every voter must be running",
             )
         unable = [one.node_id for one in self._told.values() if not one.lowest <= level <= one.highest]
         if unable:

@@ -268,7 +268,8 @@ class IsrManager:
 
     def _drop(self, replica: Replica, late: list[int], reason: str) -> None:
         assert replica.followers is not None
-        self.log_event(f"{replica.topic}-{replica.partition}: follower {', '.join(map(str, late))} {reason}")
+        reasons = "; ".join(f"follower {one} {reason}" for one in late)
+        self.log_event(f"{replica.topic}-{replica.partition}: {reasons}")
         self._want(replica, tuple(one for one in replica.followers.isr if one not in late))
 
     def heard(self, broker_id: int, wait_ms: int) -> None:
