@@ -264,7 +264,7 @@ def test_the_columns_of_a_protobuf_id_are_those_of_the_message_in_use(client, sc
         ("PROTOBUF", "BIGINT[]", "[NULL]", r"field \$.A\[0\]"),
         ("AVRO", "DATE", "'12026-01-01'", "12026-01-01"),
     ],
-    ids=FORMATS,
+    ids=["JSON_SR", "PROTOBUF", "AVRO"],
 )
 def test_a_row_outside_its_schema_is_an_error(database, schemas, topic, data_format, column_type, literal, message):
     relation = relation_of({"A": column_type}, topic=topic, value_format=data_format)
