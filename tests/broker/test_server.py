@@ -161,7 +161,7 @@ def test_who_hangs_up_while_waiting_is_forgotten(live: LiveServer) -> None:
     wait_until(lambda: len(live.room.waiting) == 1, "the fetch to be parked", 10)
     client.close()
     wait_until(lambda: len(live.room.waiting) == 0, "the fetch to be forgotten", 10)
-    assert not live.server.connections
+    wait_until(lambda: not live.server.connections, "the connection to be removed", 10)
 
 
 def test_a_clock_set_back_does_not_keep_anybody_waiting(live: LiveServer) -> None:
