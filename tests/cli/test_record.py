@@ -64,7 +64,7 @@ def test_what_is_masked_is_neither_printed_nor_found(logctl: Logctl, topic: str)
 def test_every_kind_of_acknowledgement(logctl: Logctl, topic: str, acks: str, said: str) -> None:
     done = logctl("record", "produce", topic, "--acks", acks, stdin="x\ny\n")
     assert done.code == 0
-    assert done.err.startswith(f"2 records {said} in {topic}")
+    assert done.err.startswith(f"2 records {said} in topic {topic}")
     deadline = time.monotonic() + 10
     while logctl("record", "consume", topic).out != "x\ny\n":
         assert time.monotonic() < deadline, "records sent without waiting arrive all the same"
