@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 from logctl.errors import DeadlineExceeded, OperationFailed, UsageError
 from logctl.local.known_folders import remember
 from logctl.local.local_nodes import APACHE_FOLDER, APACHE_MEMORY, write_private
+from logctl.local.shorthands import with_synonyms
 
 FILE: Final = "options.json"
 _FORM: Final = 1
@@ -45,34 +46,35 @@ class StartOptions(NamedTuple):
 
     def with_settings(self, given: Mapping[str, str]) -> StartOptions:
         """The same with these settings for all nodes. What was given last stands last, so that it wins."""
-        others = {name: text for name, text in self.settings.items() if name not in given}
+        others = _others(self.settings, given)
         return self._replace(settings={**others, **given}, of_nodes=_without(self.of_nodes, given))
 
     def with_settings_of(self, node_id: int, given: Mapping[str, str]) -> StartOptions:
         """The same with these settings for one node."""
         if not given:
             return self
-        own = {**self.of_nodes.get(node_id, {}), **given}
+        own = {**_others(self.of_nodes.get(node_id, {}), given), **given}
         return self._replace(of_nodes={**self.of_nodes, node_id: own})
 
     def without(self, names: Iterable[str]) -> StartOptions:
         """The same without these settings. Raises UsageError for one that is not there."""
         known = {*self.settings, *(name for own in self.of_nodes.values() for name in own)}
         for name in names:
-            if name not in known:
+            if known.isdisjoint(with_synonyms([name])):
                 there = ", ".join(sorted(known)) or "none"
                 raise UsageError(
                     f"--unset {name}: no such setting is saved in the data folder", f"saved settings: {there}"
                 )
-        kept = {name: text for name, text in self.settings.items() if name not in set(names)}
-        return self._replace(settings=kept, of_nodes=_without(self.of_nodes, names))
+        return self._replace(settings=_others(self.settings, names), of_nodes=_without(self.of_nodes, names))
+
+
+def _others(settings: Mapping[str, str], names: Iterable[str]) -> dict[str, str]:
+    removed = with_synonyms(names)
+    return {name: text for name, text in settings.items() if name not in removed}
 
 
 def _without(of_nodes: Mapping[int, Mapping[str, str]], names: Iterable[str]) -> dict[int, dict[str, str]]:
-    gone = set(names)
-    left = {
-        node_id: {name: text for name, text in own.items() if name not in gone} for node_id, own in of_nodes.items()
-    }
+    left = {node_id: _others(own, names) for node_id, own in of_nodes.items()}
     return {node_id: own for node_id, own in left.items() if own}
 
 

@@ -19,7 +19,7 @@ from cli.conftest import CommandResult, run
 from support.ports import free_port, free_ports_in_a_row
 
 from logctl.local import local_nodes
-from logctl.local.start_options import FILE
+from logctl.local.start_options import FILE, StartOptions
 
 pytestmark = pytest.mark.integration
 
@@ -70,6 +70,13 @@ def test_port_and_settings_are_those_of_the_last_start(data: Path) -> None:
     assert "num.partitions" not in up(data, "--unset", "num.partitions", "--port", str(other)).err
     [node] = status(data)
     assert (node["addresses"], node["settings"]) == ([f"127.0.0.1:{other}"], {"log.roll.ms": "3600000"})
+
+
+@pytest.mark.parametrize(("saved", "other"), [("flush", "log.flush.policy"), ("log.flush.policy", "flush")])
+def test_a_shorthand_and_its_full_name_are_one_setting(saved: str, other: str) -> None:
+    options = StartOptions(settings={saved: "os"}, of_nodes={2: {saved: "os"}})
+    assert options.without([other]).of(2) == {}
+    assert options.with_settings({other: "acks"}).of(2) == {other: "acks"}
 
 
 def test_a_password_is_neither_shown_nor_open_to_others(data: Path) -> None:

@@ -111,7 +111,7 @@ def test_a_running_node_is_upgraded_and_keeps_its_settings(server: SshServer, ma
     assert run_command("node", "install", "kafka-1", *machine.flags, "--timeout", "60").code == 0
     assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
     settings, unit = machine.home / "logctl.properties", machine.home / "logctl.service"
-    by_hand = b"# f\xfcr immer\nlog.retention.hours=-1\nssl.key.password=open sesame\n"
+    by_hand = b"# f\xfcr immer\nlog.retention.hours=-1\nssl.key.password=open sesame\nflush=acks\n"
     settings.write_bytes(settings.read_bytes() + by_hand)
     settings.chmod(0o600)
     unit.write_text(unit.read_text().replace("RestartSec=2", "RestartSec=9"))
@@ -123,7 +123,7 @@ def test_a_running_node_is_upgraded_and_keeps_its_settings(server: SshServer, ma
     assert done.code == 0, done.err
     assert files_of(machine) == {**before, "logctl": newer.read_bytes()}
 
-    unset = "--unset", "log.retention.hours", "--unset", "ssl.key.password"
+    unset = "--unset", "log.retention.hours", "--unset", "ssl.key.password", "--unset", "log.flush.policy"
     preview = run_command(*upgrade, *unset, "--dry-run").out
     assert "- log.retention.hours=-1\n    - ssl.key.password=(not shown)\n" in preview
     assert run_command(*upgrade, *unset).code == 5

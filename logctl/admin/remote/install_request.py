@@ -45,6 +45,7 @@ from logctl.admin.remote.site_security import SiteSecurity
 from logctl.admin.remote.survey import MachineSurvey, SiteSurvey, refuse_other_service, survey
 from logctl.errors import LogctlError, UsageError
 from logctl.files.sizes import SETTINGS_MAX_BYTES
+from logctl.local.shorthands import with_synonyms
 from logctl.security.node_principal import NODE_PRINCIPAL
 
 if TYPE_CHECKING:
@@ -91,7 +92,7 @@ class InstallRequest(NamedTuple):
         settings = {pair.name: pair.value for pair in parse_settings(text, self.config or "")}
         for name, value in settings.items():
             refuse_secret(name, value)
-        if both := sorted(settings.keys() & self.unset):
+        if both := sorted(settings.keys() & with_synonyms(self.unset)):
             raise UsageError(
                 f"{both[0]} is both set in {self.config} and removed with --unset",
                 "remove the setting from the file or from --unset",
@@ -269,8 +270,10 @@ class _Site:
         machine, membership = self._found.machines[host.name], self._membership
         refuse_other_service(host, machine)
         stated = {} if machine.settings_text is None else inventory_edits(host, machine.settings)
-        edits = {**stated, **self._given, **dict.fromkeys(self._request.unset)}
         base = self._generated(host) if machine.settings_text is None else machine.settings
+        named = {**self._given, **dict.fromkeys(self._request.unset)}
+        synonyms = (with_synonyms(named) - named.keys()) & {*base, *stated}
+        edits = {**stated, **dict.fromkeys(sorted(synonyms)), **named}
         settings = {name: value for name, value in {**base, **edits}.items() if value is not None}
         roles, is_new = roles_in(settings), host.name in self._new
         if is_new:

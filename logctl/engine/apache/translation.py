@@ -14,10 +14,11 @@ from logctl.engine.apache.tiering import is_own_tier_setting
 from logctl.engine.config import catalogue
 from logctl.engine.config.config_file import ConfigFileEntry
 from logctl.engine.config.config_providers import resolved
-from logctl.engine.config.settings import SHORTHANDS, Settings
+from logctl.engine.config.settings import Settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX
 from logctl.engine.listeners.settings import ListenerSettings
 from logctl.errors import UsageError
+from logctl.local.shorthands import SHORTHANDS
 from logctl.security.sasl.jaas import SCRAM_MODULE
 
 _STORES: Final = ("ssl.keystore", "ssl.truststore")

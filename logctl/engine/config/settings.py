@@ -29,12 +29,12 @@ from logctl.engine.listeners import settings as listener_settings
 from logctl.engine.listeners.prefixes import LISTENER_PREFIX, PrefixedName, setting_behind
 from logctl.errors import UsageError
 from logctl.local import metrics_listener
+from logctl.local.shorthands import SHORTHANDS
 from logctl.security.acl_index import AclIndex
 from logctl.security.exposure import is_loopback
 from logctl.tier.names import SWITCH_SETTING, URL_SETTING
 
 PLUGIN_PREFIXES: Final = ("rlmm.config.", "rsm.config.", "config.providers.", "metrics.")
-SHORTHANDS: Final = {"flush": "log.flush.policy"}
 CLUSTER_DEFAULTS: Final = {
     "broker.heartbeat.interval.ms": "500",
     "controller.quorum.election.timeout.ms": "500",
