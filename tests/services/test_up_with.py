@@ -77,6 +77,9 @@ def test_a_service_that_cannot_start_is_reported_until_it_is_forgotten(folder: P
     assert health.code == 1
     assert "the local service connect has failed to start: port" in cause["detail"]
     assert "the local service connect has failed to start: port" in run_command("connector", "list").err
+    assert f"services kept from the last start: {wanted}" in logctl("up", "--detach", *PATIENT).err
+    assert states() == {"connect": "running"}
+    logctl("service", "stop", "connect")
     logctl("up", "--detach", "--with", "none", *PATIENT)
     assert states() == {}
 

@@ -127,6 +127,8 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
     from logctl.admin.access.secured_folder import admin_properties, is_secured
     from logctl.cli.service.background import start_in_background
 
+    # Written first: if a service fails to start, the next `logctl up` must try all services again.
+    local_nodes.replace_file(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
     cluster = ["--bootstrap-server", ",".join(local_nodes.addresses_in(folder))]
     cluster += ["--command-config", str(admin_properties(folder))] if is_secured(folder) else []
     running = {service.kind: service for service in _services_of(folder) if service.is_running}
@@ -159,7 +161,6 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
                 f"service {service.name} acts as the user admin, and needs no login from users of this machine: "
                 "any local user can reach the cluster through the service"
             )
-    local_nodes.replace_file(folder / SERVICES_FILE, f"{_text(wanted)}\n", 0o644)
 
 
 def _metrics_options(folder: Path, kind: str) -> list[str]:
