@@ -117,6 +117,13 @@ def test_a_change_takes_names_behind_the_colon():
     assert opened == [("topic delete", {"topics": ["events", "old-events"]})]
 
 
+def test_a_change_with_a_name_wins_over_a_completion_that_only_contains_its_words():
+    text = "topic delete old"
+    [completion] = completions(text, ACTIONS)
+    assert completion.text != "topic delete"
+    assert parsed(text, completion.text, ACTIONS).changes == ("topic", "delete")
+
+
 @pytest.mark.parametrize("panel", range(5))
 def test_every_panel_of_the_overview_has_details(panel):
     with replayed("overview", size=(140, 40)) as dash:

@@ -33,15 +33,21 @@ def parsed(text: str, chosen: str | None, actions: Sequence[Action]) -> Action |
     takes_name = " " in text.lstrip() and named(words[0]) is not None
     known = [*_all(actions), *registered(hidden=True)]
     for typed in (chosen, text.strip()) if chosen and takes_name else (text.strip(), chosen or ""):
-        action = next((one for one in known if typed in (one.name, one.title)), None)
-        if action is not None:
-            return action
-        if typed and (view := named(typed.split()[0])) is not None:
-            return view, typed.partition(" ")[2].strip()
-    for action in known:
-        if action.changes is not None and text.lstrip().startswith(f"{action.name} "):
-            return _with_names(action, action.changes, text.split()[len(action.name.split()) :])
+        if typed and (meaning := _meaning(typed, known)) is not None:
+            return meaning
     raise UsageError(f"{text!r} is neither a view nor an action", "press ? to list the views and actions")
+
+
+def _meaning(typed: str, known: Sequence[Action]) -> Action | tuple[str, str] | None:
+    for action in known:
+        if typed in (action.name, action.title):
+            return action
+    if (view := named(typed.split()[0])) is not None:
+        return view, typed.partition(" ")[2].strip()
+    for action in known:
+        if action.changes is not None and typed.startswith(f"{action.name} "):
+            return _with_names(action, action.changes, typed.split()[len(action.name.split()) :])
+    return None
 
 
 def _with_names(action: Action, change: tuple[str, str], names: Sequence[str]) -> Action:
