@@ -26,7 +26,7 @@ from logctl.admin.changes.executor import (
     Recorder,
     Unjournalled,
     execute,
-    rehearse,
+    raise_refusal,
 )
 from logctl.admin.changes.guard import Facts, GuardVerdict, Ruling, rule
 from logctl.admin.changes.operation import Operation, Plan, Risk, Unresolved, refuse_other_services
@@ -76,9 +76,7 @@ class ChangeRun:
 
     def rehearse(self) -> None:
         """Have the cluster check the steps without doing them, where it can. Raises what it would refuse."""
-        for event in rehearse(self.whole_plan, self.session.cluster, self.session.deadline, self._left):
-            if isinstance(event, ItemFailed):
-                raise event.error
+        raise_refusal(self.whole_plan, self.session.cluster, self.session.deadline, self._left)
         self.assess_impact()
 
     def assess_impact(self) -> None:

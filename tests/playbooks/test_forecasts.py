@@ -51,6 +51,17 @@ def test_a_step_behind_a_wait_that_is_over_is_refused_at_once(shell: PlaybookShe
     assert "step 2 would be refused" in shell("playbook", "run", path, code=1).err
 
 
+def test_a_step_that_only_the_cluster_can_refuse_stops_the_run_before_its_first_change(
+    shell: PlaybookShell, name: str
+) -> None:
+    path = shell.write(f"""
+  - {{change: topic create, with: {{topic: {name}}}}}
+  - {{change: topic create, with: {{topic: {name}-wide, replication_factor: 7}}}}
+""")
+    assert "step 2 would be refused" in shell("playbook", "run", path, "-y", code=1).err
+    assert shell.topic(name) is None
+
+
 def test_a_wrong_argument_is_refused_at_once_also_behind_a_remote_step(shell: PlaybookShell, name: str) -> None:
     parameter = "parameters: {count: {type: text, description: Partitions., default: many}}\n"
     step = '  - {change: topic create, with: {topic: other, partitions: "${count}"}}\n'

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
 from logctl.admin.playbooks.fields import InvalidPlaybook
 from logctl.admin.playbooks.model import ChangeAct, CheckAct, LoopAct, Playbook
 from logctl.admin.playbooks.parameters import values_of
@@ -150,3 +151,12 @@ def test_parameters_get_their_types_and_defaults() -> None:
 def test_a_wrong_parameter_is_refused(given: dict[str, str], complaint: str) -> None:
     with pytest.raises(UsageError, match=complaint.replace("(", r"\(")):
         values_of(read("  - tell: a\n", PARAMETERS), given)
+
+
+def test_a_playbook_is_listed_under_the_name_that_finds_it(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    path = tmp_path / "logctl" / "playbooks" / "nightly.yaml"
+    path.parent.mkdir(parents=True)
+    path.write_text("name: another-name\ndescription: A check.\nsteps:\n  - check: size(brokers) > 0\n")
+    [own] = [playbook for playbook in every_playbook()[0] if not playbook["ready_made"]]
+    assert open_playbook(own["name"]).source == str(path)

@@ -272,6 +272,13 @@ def rehearse(plan: Plan, cluster: Cluster, deadline: Deadline, left: Remaining |
         changed.update(resources)
 
 
+def raise_refusal(plan: Plan, cluster: Cluster, deadline: Deadline, left: Remaining | None = None) -> None:
+    """Rehearse the plan, and raise the first error with which the cluster would refuse a step."""
+    for event in rehearse(plan, cluster, deadline, left):
+        if isinstance(event, ItemFailed):
+            raise event.error
+
+
 def _rehearsed(number: int, step: Step, cluster: Cluster, deadline: Deadline) -> Outcomes:
     try:
         found = action_named(step.action)(cluster, step.arguments, deadline, True)

@@ -130,7 +130,7 @@ def _offsets_and_limits(after: Mapping[str, Any]) -> list[str]:
 
 def progress_text(event: Progressed) -> str:
     """'3 of 12 partitions, 1.2 GiB of 4.0 GiB, about 2 min left, throttled to 10 MiB/s'."""
-    parts = [f"{event.done} of {counted(event.total, event.noun)}"]
+    parts = [f"{event.done} of {counted(event.total, event.noun)}" if event.total else f"no {event.noun} to wait for"]
     if event.total_bytes:
         parts.append(f"{size_text(event.done_bytes)} of {size_text(event.total_bytes)}")
     if event.left_s is not None and event.done < event.total:

@@ -35,7 +35,7 @@ def every_playbook() -> tuple[list[ListedPlaybook], dict[str, LogctlError]]:
     failures: dict[str, LogctlError] = {}
     for file in files():
         try:
-            found.append(listed(read_file(file.path), file.path, file.ready_made))
+            found.append(listed(read_file(file.path), file))
         except LogctlError as error:
             failures[file.name] = error
     return found, failures

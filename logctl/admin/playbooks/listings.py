@@ -8,9 +8,8 @@ from logctl.admin.listings.columns import DETAIL, USEFUL, Column, plain
 from logctl.admin.listings.listing import Listing
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from logctl.admin.playbooks.model import Playbook, PlaybookParameter
+    from logctl.admin.playbooks.places import PlaybookFile
     from logctl.admin.playbooks.planning import PlannedStep
     from logctl.admin.playbooks.runs import PlaybookRecord, PlaybookStepRecord
 
@@ -66,14 +65,15 @@ def listed_parameter(parameter: PlaybookParameter) -> ListedParameter:
     }
 
 
-def listed(playbook: Playbook, path: Path, ready_made: bool) -> ListedPlaybook:
+def listed(playbook: Playbook, file: PlaybookFile) -> ListedPlaybook:
+    """The name is the file's, because commands look a playbook up by the name of its file."""
     return {
-        "name": playbook.name,
+        "name": file.name,
         "description": playbook.summary,
         "needs": [one.name for one in playbook.parameters if one.required],
         "takes": [one.name for one in playbook.parameters if not one.required],
-        "path": str(path),
-        "ready_made": ready_made,
+        "path": str(file.path),
+        "ready_made": file.ready_made,
     }
 
 

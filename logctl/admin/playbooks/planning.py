@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
+from logctl.admin.changes.executor import raise_refusal
 from logctl.admin.changes.history import read_history
 from logctl.admin.changes.journal import Journal
 from logctl.admin.changes.operation import Operation, Plan, Step, Unresolved
@@ -114,8 +115,9 @@ class PlaybookPlanner:
         steps = tuple(self._steps(playbook.steps, "", variables))
         return PlaybookPlan(playbook, steps, self._session.cluster.refresh(self._session.deadline).cluster_id)
 
-    def plan(self, operation: Operation | Unresolved) -> Plan:
-        """The plan of one operation after those planned before."""
+    def plan(self, operation: Operation | Unresolved, *, validates: bool = False) -> Plan:
+        """The plan of one operation after those planned before. `validates`: the cluster checks the plan as in a dry
+        run, unless earlier steps can alter the result."""
         operation.check()
         if isinstance(operation, Unresolved):
             operation = operation.resolve(self._session)
@@ -123,6 +125,8 @@ class PlaybookPlanner:
         wants = operation.wants()
         snapshot = observe(self._session.cluster, wants, self._session.deadline)
         plan = operation.plan(self.projection.onto(self._with_new_topics(snapshot, wants), wants))
+        if validates and not self._unforeseen and not (self._projected and self.projection.affects(wants)):
+            raise_refusal(plan, self._session.cluster, self._session.deadline)
         self.projection.add(plan)
         return plan
 
@@ -264,7 +268,7 @@ class PlaybookPlanner:
         operation.check()
         behind = self._unforeseen
         try:
-            plan = self._left_of(key) or self.plan(operation)
+            plan = self._left_of(key) or self.plan(operation, validates=True)
         except LogctlError as error:
             if not (reasons := self._reasons_to_wait(step, key, operation, error)):
                 raise

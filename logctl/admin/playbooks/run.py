@@ -69,6 +69,7 @@ from logctl.admin.playbooks.variables import PlaybookVariables, item_name
 from logctl.admin.playbooks.way_back import NO_WAY_BACK, PlansToTakeBack, StepToTakeBack, steps_to_take_back
 from logctl.admin.remote.events import RemoteOutput
 from logctl.admin.runner import Answer, ChangeRun, Origin, plan_change
+from logctl.admin.wording import counted
 from logctl.client.deadline import Backoff, Deadline
 from logctl.errors import (
     Cancelled,
@@ -202,7 +203,7 @@ class PlaybookRun:
                     ending.outcome = outcome_of_rollback(self._whole_record())
                     raise failed.error from None
                 if self._failures:
-                    raise PartialFailure(f"{len(self._failures)} steps failed", self._failures)
+                    raise PartialFailure(f"{counted(len(self._failures), 'step')} failed", self._failures)
 
     def back(self) -> Events:
         """Take back what was done, the last step first, where there is a way."""

@@ -45,7 +45,7 @@ def show_plan(plan: PlaybookPlan) -> None:
     steps = [one for one in plan.steps if one.state != TOLD] if plan.whole().steps or plan.refusals else []
     for step in steps[:_SHOWN]:
         what = "; ".join(step.sentences)
-        state = "" if step.state == CHANGES else f"{step.state}{': ' if what else ''}"
+        state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
         output.note(f"  {step.key}  {step.title}: {state}{what}")
     if len(steps) > _SHOWN:
         output.note(f"  and {len(steps) - _SHOWN} more steps; `logctl playbook plan` shows them all")

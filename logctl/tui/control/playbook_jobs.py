@@ -64,7 +64,7 @@ class PlaybookJobRun(ChecklistRun):
         self._reports = {step.key for step in planned.steps if step.state == TOLD}
 
     def rehearse(self) -> None:
-        """A playbook is planned step by step; the cluster checks each when its turn comes."""
+        """The planner has already had the cluster check the steps that can be checked in advance."""
 
     def ruling(self, answer: Answer) -> Ruling:
         """Without a planned change there is nothing to guard; each change that the run comes upon is guarded itself."""
