@@ -42,6 +42,8 @@ def test_secured_instances_on_a_secured_cluster_forward_with_the_clients_login(t
         )
         assert done.code == 0, done
         wait_until(lambda: node.admits("registry", secrets["KAFKA"], "SCRAM-SHA-256"), "the user can log in")
+        with pytest.raises(AssertionError, match=r"login needs .* on topic _schemas \(Create if it is missing\)"):
+            RegistryProcess(tmp_path, node.login_address, *options, env=secrets).__enter__().kill()
         for permission, missing in PERMISSIONS.items():
             done = node.logctl("acl", "grant", "--principal", "User:registry", *permission.split(), "--yes")
             assert done.code == 0, done

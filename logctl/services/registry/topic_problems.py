@@ -40,10 +40,10 @@ def check_content(state: RegistryState, topic: str, start_offset: int, skipped: 
 
 
 def missing_right(error: LogctlError, topic: str, group: str, transactional_id: str) -> AccessDenied | None:
-    """The refusal of a writer's request, with the right that the login lacks. None for other errors."""
+    """The refusal of a request of the registry, with the right that the login lacks. None for other errors."""
     cause = error.cause if isinstance(error, TransactionAbortable) else error
     rights = {
-        "TOPIC_AUTHORIZATION_FAILED": f"Read, Write and DescribeConfigs on topic {topic}",
+        "TOPIC_AUTHORIZATION_FAILED": f"Read, Write and DescribeConfigs on topic {topic} (Create if it is missing)",
         "GROUP_AUTHORIZATION_FAILED": f"Read on group {group}",
         "TRANSACTIONAL_ID_AUTHORIZATION_FAILED": f"Write on transactional id {transactional_id}",
     }

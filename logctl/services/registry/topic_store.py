@@ -185,7 +185,7 @@ class TopicStore:
             except LogctlError as error:
                 is_first_load = must_load and not self.loaded.done()
                 if is_first_load and (isinstance(error, UnreadableBatch) or _is_permanent(error)):
-                    raise
+                    raise self._explained(error) from None
                 if isinstance(error, RecordsLost | UnreadableBatch):
                     self._on_loop(self._accept_inspection, RecordsLost(error.message))
                     return
