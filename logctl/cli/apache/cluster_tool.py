@@ -27,8 +27,11 @@ COMMANDS = {"cluster-id": (), "unregister": ("id",), "list-endpoints": ("include
 
 
 def run(given: GivenOptions) -> int:
-    if not given.plain or given.plain[0] not in COMMANDS:
+    if not given.plain:
         raise Misused("kafka-cluster: error: a command is required")
+    if given.plain[0] not in COMMANDS:
+        supported = ", ".join(COMMANDS)
+        raise Misused(f"kafka-cluster: error: unsupported command {given.plain[0]!r}; choose from {supported}")
     given.need("bootstrap-server")
     with connected(given, "describeCluster") as session:
         metadata = session.cluster.refresh(session.deadline)

@@ -201,6 +201,8 @@ def _alter(session: Session, given: GivenOptions, entities: Sequence[ConfiguredE
     deleted = [name.strip() for text in given.texts("delete-config") for name in text.split(",") if name.strip()]
     if both := [name for name in deleted if name in added]:
         raise ScriptFailure(f"{both[0]} cannot be in both the added and the deleted settings")
+    if "add-config" in given:
+        _warn_of_secrets(added)
     if entities[0].type in QUOTA_KINDS:
         _alter_limits(session, entities, added, deleted)
     else:
@@ -241,11 +243,7 @@ def _alter_settings(
     if entity.type == "topics" and not topic_exists(session, entity.name or ""):
         java = "org.apache.kafka.common.errors.UnknownTopicOrPartitionException"
         raise RefusedChange(f"The topic '{entity.name}' does not exist.", java)
-    settings = hidden_secrets(added)
-    for name, value in settings.items():
-        if not isinstance(value, str):
-            _warn_of_secret(name)
-    arguments: dict[str, Any] = {"settings": settings, "delete_config": deleted}
+    arguments: dict[str, Any] = {"settings": hidden_secrets(added), "delete_config": deleted}
     if entity.name:
         arguments[_ARGUMENTS[entity.type]] = [entity.name]
     else:
@@ -253,8 +251,14 @@ def _alter_settings(
     change(session, "config set", arguments)
 
 
-def _warn_of_secret(name: str) -> None:
-    warn(f"the value of {name} is on the command line, where other users can read it; the audit journal omits it")
+def _warn_of_secrets(added: Mapping[str, str]) -> None:
+    from logctl.admin.access.users import MECHANISMS
+    from logctl.admin.configs.input import hidden_secrets
+
+    for name, value in hidden_secrets(added).items():
+        if name in MECHANISMS or not isinstance(value, str):
+            secret = "the password" if name in MECHANISMS else f"the value of {name}"
+            warn(f"{secret} is on the command line, where other users can read it; the audit journal omits it")
 
 
 def _alter_limits(
@@ -314,7 +318,6 @@ def _alter_passwords(session: Session, user: str, added: Mapping[str, str], dele
     for mechanism in dict.fromkeys(deleted):
         _delete_password(session, user, mechanism)
     for credential in credentials:
-        _warn_of_secret("the password")
         known = list_users(session.cluster, session.deadline, [user]).users
         carry_out(session, (AlterUser if known else CreateUser)(user, credential), "logctl user alter")
 

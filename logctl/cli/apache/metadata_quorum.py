@@ -64,7 +64,7 @@ def run(given: GivenOptions) -> int:
             node, directory = given.number("controller-id"), given.text("controller-directory-id")
             change(session, "cluster quorum-remove", {"node": node, "directory_id": directory}, dry=dry)
             outcome = "DRY RUN of removing" if dry else "Removed"
-            print(f"{outcome} KRaft controller {node} with directory id {directory}")
+            print(f"{outcome} KRaft controller {node}" + (f" with directory id {directory}" if directory else ""))
     return 0
 
 

@@ -109,6 +109,9 @@ def test_a_password_is_accepted_with_a_warning_and_not_written_down(cluster: Mat
     written = [path.read_text() for path in (folder / "state").rglob("*") if path.is_file()]
     assert any("scripted" in text for text in written)
     assert not any("plum-7" in text for text in written)
+    (folder / "password.properties").write_text("SCRAM-SHA-256=password=plum-8\n")
+    from_file = run(*configs, "--add-config-file", str(folder / "password.properties"))
+    assert (from_file.code, "on the command line" in from_file.err) == (0, False)
     assert run(*configs, "--delete-config", "SCRAM-SHA-256").code == 0
 
 
