@@ -335,7 +335,7 @@ def test_a_destination_dies_midway(logctl):
     with logctl.without(3):
         settles(lambda: logctl.status()["stuck"], "broker 3 is down")
         assert logctl.status()["left_ms"] is None
-        logctl("reassign", "cancel", "-y")
+        assert "broker 3 does not answer and keeps the replication throttle" in logctl("reassign", "cancel", "-y").err
     settles(lambda: sorted(logctl.partitions()[0].replicas), [1, 2])
     settles(lambda: "throttles of the reassignment are removed" in logctl("reassign", "throttle", "clear").err, True)
 

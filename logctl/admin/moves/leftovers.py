@@ -29,11 +29,12 @@ UNCLAIMED: Final = Resource("throttle-claims", "the operator's own")
 
 class OpenClaim(NamedTuple):
     """`claim` has only the brokers that answer. `is_running`: a process carries out its plan. `is_needed`: one of its
-    partitions is moving."""
+    partitions is moving. `unreachable`: the throttled brokers that do not answer."""
 
     claim: ThrottleClaim
     is_running: bool
     is_needed: bool
+    unreachable: tuple[str, ...] = ()
 
     @property
     def is_left_over(self) -> bool:
@@ -51,11 +52,12 @@ def open_claims(cluster: Cluster, deadline: Deadline) -> list[OpenClaim]:
     running = {one.plan_id for one in records if one.running}
     for claim, is_partly_restored in _unrestored(records):
         now = claim.settings(cluster, deadline)
-        claim = claim._replace(rates={one: rates for one, rates in claim.rates.items() if Entity("broker", one) in now})
+        unreachable = tuple(broker for broker in claim.rates if Entity("broker", broker) not in now)
+        claim = claim._replace(rates={one: rates for one, rates in claim.rates.items() if one not in unreachable})
         differing = [entity for entity, values in claim.restored(now).items() if values != now[entity]]
         shows_it = any(one.kind == "topic" or str(claim.bytes_per_s) in now[one].values() for one in differing)
         if shows_it or (differing and (claim.adapts or is_partly_restored)):
-            found.append(OpenClaim(claim, claim.plan_id in running, claim.is_needed(cluster, deadline)))
+            found.append(OpenClaim(claim, claim.plan_id in running, claim.is_needed(cluster, deadline), unreachable))
     return found
 
 
@@ -119,10 +121,15 @@ def foreign_throttle_warnings(snapshot: Snapshot) -> tuple[str, ...]:
 
 def restoration(claims: Iterable[OpenClaim]) -> Plan:
     """The steps that put back what these plans have set. Undoing one does not bring a forgotten throttle back."""
-    changes, steps = [], []
-    for claim, _, _ in claims:
+    changes, steps, warnings = [], [], []
+    for claim, _, _, unreachable in claims:
+        warnings += [
+            f"broker {broker} does not answer and keeps the replication throttle of reassignment {claim.plan_id}; "
+            "run `logctl reassign throttle clear` once the broker is running"
+            for broker in unreachable
+        ]
         sentence = f"remove the throttles of reassignment {claim.plan_id}"
         lift = Undo(RESTORE_THROTTLES, sentence, {"claim": claim._asdict()})
         changes.append(Change(claim.resource, {}, {}))
         steps.append(Step(*lift, (claim.resource,), lift))
-    return Plan("", tuple(changes), tuple(steps))
+    return Plan("", tuple(changes), tuple(steps), warnings=tuple(warnings))
