@@ -2,6 +2,7 @@
 
 import os
 import shlex
+import shutil
 import signal
 import threading
 from contextlib import suppress
@@ -61,6 +62,17 @@ def test_a_dead_node_starts_with_its_options_from_an_unknown_folder(folder, monk
     assert "start node 2" in run_command("audit", "list", env=dict(os.environ)).out
     assert "node 2 is already running" in folder.admin("node", "start", 2).err
     folder.wait_in_sync()
+
+
+def test_a_node_that_has_lost_its_log_directory_is_started_with_an_empty_one(tmp_path):
+    with data_folder(tmp_path / "data") as folder:
+        folder.up("--nodes", 3)
+        folder.admin("topic", "create", "orders", "--replication-factor", 3)
+        folder.kill(3)
+        shutil.rmtree(local_nodes.log_dir_of(folder.path, 3))
+        assert "start node 3 with an empty log directory" in folder.admin("node", "start", 3, "--dry-run").out
+        folder.admin("node", "start", 3, "--timeout", 120)
+        folder.wait_in_sync()
 
 
 def test_a_dead_node_is_restarted_without_data_or_blocking(folder):

@@ -11,17 +11,23 @@ from logctl.admin.nodes.decommission import Decommission, LocalNodeFolder
 from logctl.admin.topics.logdirs import describe_log_dirs
 from logctl.errors import DeadlineExceeded, LogctlError, Unreachable, UsageError
 from logctl.local import known_folders, local_nodes
+from logctl.local.local_cluster import load_layout
 from logctl.local.local_nodes import LocalNode
 
 if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
+EMPTIED: Final = "emptied"
+"""The state of a node whose log directory is missing or empty."""
 _PATIENCE_S: Final = 3.0
 
 
-def local_nodes_of(session: Session, data: str | None, node_ids: Sequence[int]) -> dict[int, LocalNode]:
+def local_nodes_of(
+    session: Session, data: str | None, node_ids: Sequence[int], *, with_emptied: bool = False
+) -> dict[int, LocalNode]:
     """The nodes of the session's cluster on this machine, by id, also while no broker answers. `data`: the only folder
-    to search. Raises UsageError unless all of `node_ids`, and at least one node, are among them."""
+    to search. `with_emptied`: nodes that have lost their log directory count. Raises UsageError unless all of
+    `node_ids`, and at least one node, are among them."""
     cluster_id = _cluster_id(session, is_optional=data is not None)
     if data is not None:
         folder = Path(data).absolute()
@@ -32,6 +38,9 @@ def local_nodes_of(session: Session, data: str | None, node_ids: Sequence[int]) 
         here = known_folders.nodes_of_cluster(cluster_id)
         if not here or not here.keys() >= set(node_ids):
             here = known_folders.nodes_of_cluster(cluster_id, _log_dir_paths(session))
+    if with_emptied:
+        folders = {Path(node.log_dir).parent for node in here.values()}
+        here = {node.node_id: node for folder in folders for node in emptied_nodes(folder)} | here
     absent = [node_id for node_id in node_ids if node_id not in here]
     if absent or not here:
         where = "on this machine" if data is None else f"in {Path(data).absolute()}"
@@ -42,6 +51,18 @@ def local_nodes_of(session: Session, data: str | None, node_ids: Sequence[int]) 
             f"{known}; manage a remote node on its own machine",
         )
     return here
+
+
+def emptied_nodes(folder: Path) -> list[LocalNode]:
+    """The members of a data folder of several nodes whose log directory is missing or empty."""
+    if (layout := load_layout(folder)) is None:
+        return []
+    log_dirs = {member.node_id: local_nodes.log_dir_of(folder, member.node_id) for member in layout.members}
+    return [
+        LocalNode(node_id, layout.cluster_id, str(log_dir), EMPTIED)
+        for node_id, log_dir in log_dirs.items()
+        if not (log_dir / "meta.properties").exists()
+    ]
 
 
 def _cluster_id(session: Session, is_optional: bool) -> str | None:

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from logctl.admin.changes.executor import Event, Outcomes, Progressed
 from logctl.admin.changes.operation import Change, Plan, Risk, Step
 from logctl.admin.changes.snapshot import ObservedStates, Resource, Snapshot, State, Wants
-from logctl.admin.nodes.local_node import local_nodes_of
+from logctl.admin.nodes.local_node import EMPTIED, emptied_nodes, local_nodes_of
 from logctl.client.deadline import Backoff, Deadline
 from logctl.client.routing import Cluster
 from logctl.errors import Cancelled, DeadlineExceeded, LogctlError, OperationFailed, UsageError
@@ -49,7 +49,7 @@ class StartRequest(NamedTuple):
 
     def resolve(self, session: Session) -> StartNodes:
         """Raises UsageError for a node that is not on this machine."""
-        here = local_nodes_of(session, self.data, self.node_ids)
+        here = local_nodes_of(session, self.data, self.node_ids, with_emptied=True)
         nodes = tuple(here[node_id] for node_id in dict.fromkeys(self.node_ids))
         return StartNodes(nodes, (*_volume_warnings(nodes), *_majority_warnings(nodes, here.values())))
 
@@ -104,6 +104,8 @@ def _action_text(node: LocalNode, before: State) -> str:
         return f"resume node {node.node_id}, whose process {node.pid} is suspended"
     if before == {"state": "starting"}:
         return f"wait for node {node.node_id}, which is starting"
+    if node.state == EMPTIED:
+        return f"start node {node.node_id} with an empty log directory; the node copies its replicas again"
     return f"start node {node.node_id} with the options of its last start"
 
 
@@ -182,7 +184,9 @@ def start_nodes(
 
 
 def _planned_node(entry: Mapping[str, Any], cluster_id: str) -> LocalNode:
-    node = local_nodes.describe(Path(entry["log_dir"]))
+    log_dir = Path(entry["log_dir"])
+    emptied = {node.log_dir: node for node in emptied_nodes(log_dir.parent)}
+    node = emptied.get(str(log_dir)) or local_nodes.describe(log_dir)
     if (node.node_id, node.cluster_id) != (entry["node_id"], cluster_id):
         raise OperationFailed(f"{node.log_dir} does not belong to node {entry['node_id']} of cluster {cluster_id}")
     return node
