@@ -128,7 +128,7 @@ def lint(
     for path in files:
         try:
             read_file(Path(path)) if Path(path).is_file() else _open(path)
-            output.note(f"{path}: no fault found")
+            output.note(f"playbook {path}: no fault found")
         except InvalidPlaybook as invalid:
             wrong += len(invalid.faults)
             for fault in invalid.faults:

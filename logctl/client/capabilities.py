@@ -219,7 +219,7 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
     offered = cluster.client.versions(cluster.entrance(deadline)).get(key)
     if api in _OF_KRAFT and cluster.uses_zookeeper:
         hint = "`logctl node list` shows the brokers and the controller"
-        raise NeedsKRaft(f"this cluster uses ZooKeeper, and {api} is for clusters with a KRaft quorum", hint)
+        raise NeedsKRaft(f"this cluster uses ZooKeeper, and {api} requires a cluster with a KRaft quorum", hint)
     if offered is None:
         raise lacking(api)
     lowest, highest = offered

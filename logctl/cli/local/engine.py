@@ -240,7 +240,7 @@ def _download_progress(engine: str) -> Iterator[Callable[[str], None]]:
         nonlocal count
         count += 1
         if progress.due():
-            progress.show_line(f"{count} files after {progress.elapsed_s:.0f} s; {name}"[:100])
+            progress.show_line(f"downloaded {count} files in {progress.elapsed_s:.0f} s; latest: {name}"[:100])
 
     try:
         yield count_file

@@ -49,7 +49,7 @@ def confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None
     from logctl.cli.shell.confirm import agreed, can_ask
 
     warn(
-        f"listening on {', '.join(opened)} lets other machines read and delete everything without a login; "
+        f"listening on {', '.join(opened)} lets other machines read and delete all data without a login; "
         "add --insecure to accept the risk"
     )
     if can_ask() and not agreed("Start without a login"):

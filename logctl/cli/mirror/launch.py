@@ -37,8 +37,8 @@ if TYPE_CHECKING:
 _REGISTRY_TIMEOUT_S: Final = 15.0
 _SHOWN_FAILURES: Final = 50
 _NOT_MOVED: Final = {
-    GroupVerdict.ACTIVE_ON_TARGET: "the groups have members there",
-    GroupVerdict.FOREIGN_OFFSET: "the groups have offsets there that the mirror did not write",
+    GroupVerdict.ACTIVE_ON_TARGET: "the groups have members on the target",
+    GroupVerdict.FOREIGN_OFFSET: "the groups have offsets on the target that the mirror did not write",
     GroupVerdict.NOT_TRANSLATED: "some of the offsets cannot be translated",
 }
 
@@ -115,7 +115,7 @@ def _show_dry_run(
         output.note(neutral(f"all instances of mirror {definition.name} would switch to these options: {changes}"))
     if view.errors:
         failures = ["; ".join(filter(None, (error.message, error.hint))) for error in view.errors.values()]
-        raise PartialFailure(f"mirror {definition.name} would not copy everything", failures)
+        raise PartialFailure(f"mirror {definition.name} would be incomplete: the dry run found problems", failures)
 
 
 class _RegistrySchemas:

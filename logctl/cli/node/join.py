@@ -155,7 +155,8 @@ def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
         )
     if asked.listeners:
         raise UsageError(
-            "the ports of a node in a data folder are assigned automatically", "use --listener only with --directory"
+            "--listener cannot be used: the ports of a node in a data folder are assigned automatically",
+            "use --listener only with --directory",
         )
     _refuse_other_cluster(str(folder), layout.cluster_id, welcome)
     member = _unfinished(folder, layout, asked, welcome)

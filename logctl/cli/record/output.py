@@ -82,7 +82,7 @@ class Search:
         scanned = self._consumer.scanned
         of_all = f" of about {count_text(self._all)}" if self._all else ""
         rate = rate_count_text(scanned / self._progress.elapsed_s, "records")
-        return f"{count_text(scanned)}{of_all} records read, {count_text(self.matched)} match, {rate}"
+        return f"{count_text(scanned)}{of_all} records read, {count_text(self.matched)} match the filters, {rate}"
 
 
 def read_records(

@@ -79,7 +79,7 @@ class SchemaFlags(NamedTuple):
             if number is not None and not least <= number <= _NUMBER_MAX:
                 raise UsageError(f"{prefix}{name} {number}: expected a number from {least} to {_NUMBER_MAX}")
         if "" in (self.subject, self.message):
-            raise UsageError(f"{prefix}{'subject' if self.subject == '' else 'message'} needs a name")
+            raise UsageError(f"the value of {prefix}{'subject' if self.subject == '' else 'message'} must not be empty")
         subject = self.subject or f"{topic}-{self.part}"
         return SchemaChoice(subject, self.version, self.id, self.message or "") if self.is_given else None
 

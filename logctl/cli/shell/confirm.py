@@ -83,7 +83,7 @@ def _show(plan: Plan) -> None:
         for line in diff_lines(step):
             note(line)
     if len(plan.steps) > _STEPS_SHOWN:
-        note(f"and {len(plan.steps) - _STEPS_SHOWN} more steps; --dry-run shows them all")
+        note(f"and {len(plan.steps) - _STEPS_SHOWN} more steps; --dry-run shows all steps of the plan")
     for line in plan.impact:
         note(line)
 

@@ -48,7 +48,7 @@ def show_plan(plan: PlaybookPlan) -> None:
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
         output.note(f"  {step.key}  {step.title}: {state}{what}")
     if len(steps) > _SHOWN:
-        output.note(f"  and {len(steps) - _SHOWN} more steps; `logctl playbook plan` shows them all")
+        output.note(f"  and {len(steps) - _SHOWN} more steps; `logctl playbook plan` shows all steps")
 
 
 class PlaybookAccount:
@@ -117,7 +117,7 @@ class PlaybookAccount:
         elif isinstance(event, PlaybookRollsBack):
             self._turned_back = True
         elif isinstance(event, PlaybookWaits):
-            self._pulse.doing = f"{event.key}  {event.sentence}, {event.left_s:.0f} s at most"
+            self._pulse.doing = f"{event.key}  {event.sentence}; the wait times out in {event.left_s:.0f} s"
         elif isinstance(event, PlaybookTells):
             (self._pulse.print_line if self._as_data else self._pulse.write)(event.text)
         elif isinstance(event, PlaybookProgress):

@@ -24,6 +24,6 @@ def announcer(
             output.note(f"throttled: a quota on broker {address} delays this client by {duration_text(wait_s * 1000)}")
         elif progress is not None and progress.due():
             before = f"{so_far()}, " if so_far is not None else ""
-            progress.show_line(f"{before}throttled for {duration_text(wait_s * 1000)} more")
+            progress.show_line(f"{before}throttled by a broker quota for another {duration_text(wait_s * 1000)}")
 
     return announce
