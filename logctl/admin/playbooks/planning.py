@@ -192,7 +192,7 @@ class PlaybookPlanner:
             return self._later(step, key, title, variables, reason)
         if step.register:
             variables.values[step.register] = skipped_value(step)
-        return PlannedStep(key, title, SKIPPED, (f"{step.when.text} is false",))
+        return PlannedStep(key, title, SKIPPED, (f"the step's condition {step.when.text} is false",))
 
     def _loop(self, step: PlaybookStep, loop: LoopAct, key: str, variables: PlaybookVariables) -> Iterator[PlannedStep]:
         begun = None if self._record is None else self._record.items.get(key)

@@ -275,7 +275,8 @@ class PlaybookRun:
         is_resumed = self._record is not None and self._record.has_started(key)
         if step.when is not None and not is_resumed and not variables.truth(step.when, self._now()):
             value = skipped_value(step)
-            yield self._note(PlaybookStepRecord(key, title, SKIPPED, value), f"{step.when.text} is false")
+            reason = f"the step's condition {step.when.text} is false"
+            yield self._note(PlaybookStepRecord(key, title, SKIPPED, value), reason)
             return value
         if isinstance(step.act, LoopAct):
             yield from self._pass_gate(step, key)

@@ -35,7 +35,10 @@ def evaluate(
         secret = sorted(name for name, value in read.items() if any(secrets_in(value)))
         if not secret:
             raise
-    hint = "the error is hidden because it could contain the secret; to see it, test with a dummy text parameter"
+    hint = (
+        "the error is hidden because it could contain the secret; "
+        "to see the error, test the expression with a dummy text parameter in place of the secret"
+    )
     raise OperationFailed(
         f"an expression that reads a secret ({', '.join(secret)}) failed or gave an invalid value", hint
     )

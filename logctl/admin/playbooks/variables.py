@@ -51,7 +51,7 @@ class PlaybookVariables:
         names = names_in(value)
         if not for_command and (secret := sorted(name for name in names if any(secrets_in(self.values.get(name))))):
             raise OperationFailed(
-                f"the variable {secret[0]} contains a secret, and cannot be used in this field",
+                f"the variable {secret[0]} contains a secret, but is used in a playbook field that forbids secrets",
                 "use secrets only in conditions and in `run`",
             )
         return evaluate(partial(filled, value), names, self._read(names, session))

@@ -69,7 +69,7 @@ class AvroReader(_Walk):
         try:
             return self.take(self.long()).decode()
         except UnicodeDecodeError:
-            raise DataMisfit("the string is not UTF-8") from None
+            raise DataMisfit("an Avro string is not valid UTF-8") from None
 
     def items(self) -> Iterator[int]:
         """One turn for each item of an array or map."""

@@ -147,7 +147,7 @@ def _ordered(sign: str, operand: str) -> Callable[[Any], bool]:
     limit = _number(operand)
     if limit is None:
         if operand:
-            raise UsageError(f"the search value {operand!r} is not a number", f"'{sign}' compares numbers")
+            raise UsageError(f"the search value {operand!r} is not a number", f"write a number after '{sign}'")
         return lambda value: True  # more is being typed
     compare = _COMPARISONS[sign]
 

@@ -199,7 +199,7 @@ class _Conversation:
     def _refuse_when_over(self) -> None:
         deadline = self._io.deadline
         if deadline.cancelled:
-            raise Cancelled(f"{self._host.name}: cancelled while `{self._command}` was running")
+            raise Cancelled(f"{self._host.name}: the operation was cancelled while `{self._command}` was running")
         if deadline.expired:
             raise DeadlineExceeded(
                 f"{self._host.name}: `{self._command}` has not ended {deadline.limit}",

@@ -54,7 +54,8 @@ def with_loss(
     lacks = f"node {host.node_id} has no data in {', '.join(formatting.directories)} on {host.name}"
     lacks += "; if the data disk is only unmounted, mount it instead of formatting"
     if cluster is None:
-        loss = f"{lacks}. The cluster did not answer: any partition without another in-sync replica loses its records"
+        loss = f"{lacks}. The cluster did not answer, so the node's replicas are unknown: "
+        loss += "any partition without another in-sync replica loses its records"
         return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
     held = held_by(int(host.node_id or 0), cluster, {})
     only = [item for item in held if not {*item.partition.isr, *(item.partition.elr or ())}.difference(emptied)]

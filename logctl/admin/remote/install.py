@@ -124,7 +124,7 @@ class InstallNodes(NamedTuple):
             warnings += self._kept(node)
         pairs += [vote_step(node.host, node.vote_listener) for node in self.nodes if node.vote_listener]
         if not pairs:
-            notes = (f"{names}: already installed and running",)
+            notes = (f"the nodes are already installed and running: {names}",)
             return Plan(f"install {names}", notes=notes, warnings=tuple(warnings), cluster_id=cluster_id)
         changes, steps = zip(*pairs, strict=True)
         wants = Wants(looks=tuple(change.resource for change in changes))

@@ -113,7 +113,7 @@ def _changed(label: str, name: str, shown: HostKey, valid: Sequence[KnownHostKey
     recorded = ", ".join(f"{entry.key} ({entry.place})" for entry in alike)
     return HostKeyChanged(
         f"{label}: the host key has changed: the machine presents {shown}, but the recorded key is {recorded}; "
-        "nothing was sent",
+        "no credentials or commands were sent to the machine",
         "an attacker may be intercepting the connection. If the machine was reinstalled, compare the fingerprint at "
         f"its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), remove the old key with `ssh-keygen -R '{name}' "
         f"-f {alike[0].path}`, and record the new one with `logctl node ssh-check`",

@@ -75,7 +75,7 @@ print(json.dumps({"version": jars[0].stem.removeprefix("kafka-clients-") if jars
 
 _TAKE_KEPT: Final = """
 set -e
-[ -e "$1/$2" ] || { echo "its copy is gone: $1/$2" >&2; exit 1; }
+[ -e "$1/$2" ] || { echo "the backup copy is missing: $1/$2" >&2; exit 1; }
 cp -p "$1/$2" "$1/new"; mv -f "$1/new" "$3"
 """
 

@@ -191,7 +191,8 @@ def _unregister(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadli
     registry = registry_of(cluster, deadline)
     found = registry.lookup(subject, with_numbered_references(registry, source), normalize=arguments["normalize"])
     if found is None:
-        return verified(registry, subject, f"subject {subject} does not have the schema, so no version was deleted")
+        outcome = f"the schema to be removed is not registered in subject {subject}, so no version was deleted"
+        return verified(registry, subject, outcome)
     settings, other = own_settings(registry, subject), registry.other_config(subject)
     registry.delete(subject, found.version)
     until_visible(deadline, lambda: found.version not in registry.versions(subject), "the deletion")

@@ -22,7 +22,7 @@ class ApplyStatements(NamedTuple):
 
     def check(self) -> None:
         if (self.text is None) == (self.file is None):
-            raise UsageError("give either a statement or --file", "see `logctl query apply --help`")
+            raise UsageError("give either a SQL statement or --file", "see `logctl query apply --help`")
 
     def resolve(self, session: Session) -> Operation:
         require_sql_packages()

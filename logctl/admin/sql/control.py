@@ -197,6 +197,7 @@ class RestartQuery(NamedTuple):
         if query.engine == "flink":
             if self.start == "committed":
                 raise UsageError(
+                    f"query {query.id} cannot restart from its committed offsets: "
                     "the offsets that a Flink job commits may be behind its results, so records could be read twice",
                     "use --from earliest or --from latest",
                 )

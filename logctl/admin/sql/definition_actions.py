@@ -109,7 +109,7 @@ def _set_paused(
     if dry:
         return _rehearse(cluster, deadline)
     _set_fields(cluster, query_id, deadline, is_paused=is_paused)
-    return _done({Resource(QUERY, query_id): f"query {query_id} is set to {'pause' if is_paused else 'run'}"})
+    return _done({Resource(QUERY, query_id): f"query {query_id} was asked to {'pause' if is_paused else 'resume'}"})
 
 
 def _submit_job(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:

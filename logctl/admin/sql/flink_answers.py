@@ -83,7 +83,10 @@ def _question_input(session: Session, name: str, relation: SqlRelation | None, o
 
 def _checked_connection(session: Session, options: SqlOptions) -> FlinkConnection:
     if masking_rules(session, options):
-        raise Declined("masking rules apply, and Flink would read the records unmasked", "leave out --engine flink")
+        raise Declined(
+            "cannot run the statement on Flink: masking rules apply, and Flink would read the records unmasked",
+            "leave out --engine flink",
+        )
     local_options = {
         "writing a Parquet file": options.parquet_file is not None,
         "reading local files": bool(options.allowed_files),
@@ -123,7 +126,7 @@ class _FlinkRun:
 
     def _await_start(self) -> None:
         if self._operation.is_starting:
-            self._warn("Flink is still starting the job; waiting to cancel it")
+            self._warn("Flink is still starting the statement's job; waiting until the job can be cancelled")
             self._operation.await_start(Deadline(self._timeout_s))
         if self._operation.is_pending:
             self._warn(f"the Flink job `{_JOB_NAME}` may still start; cancel it at Flink's JobManager")

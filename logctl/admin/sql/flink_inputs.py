@@ -35,7 +35,7 @@ def flink_connection(cluster: Cluster, gateway_url: str) -> FlinkConnection:
     parts = urlsplit(gateway_url)
     if connection.has_secrets and parts.scheme != "https" and not is_loopback(parts.hostname or ""):
         raise UsageError(
-            f"Flink needs the cluster's login, and {gateway_url} would receive it unencrypted",
+            f"Flink needs the Kafka login, and the SQL gateway at {gateway_url} would receive it unencrypted",
             "put a TLS proxy in front of the gateway, or reach the gateway through a tunnel to localhost",
         )
     return connection

@@ -148,7 +148,7 @@ def read_queries(session: Session, words: Sequence[str]) -> tuple[list[Described
     definitions = read_definitions(session.cluster, session.deadline)
     errors: dict[str, LogctlError] = {
         key.removeprefix(QUERY_PREFIX): OperationFailed(
-            f"the stored definition {key} cannot be read: {why}", unreadable_hint(key)
+            f"the stored query definition with key {key} cannot be read: {why}", unreadable_hint(key)
         )
         for key, why in definitions.unreadable.items()
         if key.startswith(QUERY_PREFIX) and not words
