@@ -57,7 +57,7 @@ class CloudFailure(NamedTuple):
             hint = "Name the bucket's region in the URL: ?region=NAME"
             return StoreFault(f"The bucket of the remote store {store} is in another region", hint)
         if self.code == "RequestTimeTooSkewed":
-            hint = "Set this machine's clock"
+            hint = "Set this machine's clock to the correct time"
             return StoreFault(f"The clocks of this machine and of the remote store {store} differ too much", hint)
         if self.is_refusal:
             hint = "Check that the credentials are valid and allow reading, writing, listing and deleting objects"

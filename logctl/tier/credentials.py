@@ -52,7 +52,7 @@ class StoreCredentials:
         self.secrets = own if own or self._profile or scheme != "s3" else of_plugin
         for one, other in (names.S3_PROFILE, names.S3_KEY_ID), (names.AZURE_KEY, names.AZURE_SAS_TOKEN):
             if one in given and other in own:
-                raise UsageError(f"{one} and {other} are both set", "keep one of the two")
+                raise UsageError(f"{one} and {other} are both set", "remove one of the two settings")
         if scheme == "s3" and not self.secrets:
             require_packages(f"tiered storage in s3:// without {names.S3_KEY_ID}", {"botocore": "botocore"})
         elif scheme == "s3" and not {names.S3_KEY_ID, names.S3_SECRET_KEY} <= self.secrets.keys():

@@ -223,7 +223,7 @@ class _ReaderSource(_Source):
         if least < (4 if isinstance(element, Fixed) else SMALL_ELEMENT):
             self.counts_elements = True
             self.line(f"room -= {count}")
-            self.line("if room < 0: raise Malformed('more array elements than a message of its size may hold')")
+            self.line("if room < 0: raise Malformed('found more array elements than a message of its size may hold')")
 
     def fixed_array(self, element: Fixed, count: str, made: str) -> None:
         end = f"pos + {count} * {element.size}"

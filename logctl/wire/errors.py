@@ -152,7 +152,7 @@ OUT_OF_ORDER_SEQUENCE_NUMBER = _final(
     45, "OUT_OF_ORDER_SEQUENCE_NUMBER", "The batch's sequence number does not follow the producer's previous batch"
 )
 DUPLICATE_SEQUENCE_NUMBER = _final(
-    46, "DUPLICATE_SEQUENCE_NUMBER", "The record batch is a duplicate, too old for the broker to return its offset"
+    46, "DUPLICATE_SEQUENCE_NUMBER", "The record batch duplicates an earlier batch whose offset is no longer known"
 )
 INVALID_PRODUCER_EPOCH = _final(
     47, "INVALID_PRODUCER_EPOCH", "The producer's epoch is older than the partition's latest epoch for that producer"

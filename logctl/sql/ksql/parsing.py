@@ -32,7 +32,7 @@ from logctl.sql.ksql.statements import (
 
 MAX_STATEMENT_CHARACTERS: Final = 250_000
 _STATEMENTS: Final = "SELECT, CREATE, INSERT, SHOW, LIST, DESCRIBE, DROP, TERMINATE, PAUSE, RESUME, SET and UNSET"
-_CONNECTORS: Final = "Use `logctl connector`."
+_CONNECTORS: Final = "Manage connectors with `logctl connector`."
 _REDEFINE: Final = "Drop the stream or table, then create it again."
 _FUNCTIONS: Final = "docs/ksql.md lists the supported functions."
 _VARIABLES: Final = "Write values directly in the statement, without variables."

@@ -133,7 +133,7 @@ class SelectParser(ExpressionParser):
         grace_ms = self.expect_duration_ms() if self.take(",", "GRACE", "PERIOD") else None
         if self.take(","):
             if self.word() == "RETENTION":
-                hint = "Remove RETENTION. A closed window's state is dropped; retention.ms limits the result topic."
+                hint = "Remove RETENTION; to limit how long results are kept, set retention.ms on the result topic."
                 self.fail("RETENTION in a window is not supported.", hint)
             self.fail_expecting("GRACE PERIOD")
         self.expect(")")

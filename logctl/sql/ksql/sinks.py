@@ -49,7 +49,7 @@ def with_new_sink(
         raise refusal(position, message, f"Write CREATE {plan.sink.kind}.")
     if properties.window_size_ms is not None:
         message = "WINDOW_TYPE and WINDOW_SIZE cannot be set in CREATE ... AS SELECT: the query determines the window."
-        raise refusal(properties.position, message, "Remove both properties.")
+        raise refusal(properties.position, message, "Remove WINDOW_TYPE and WINDOW_SIZE from the WITH clause.")
     _check_distinct(columns)
     for name, _, place in columns:
         if name.upper() in RESERVED_COLUMNS:
@@ -109,7 +109,7 @@ def _fitted(column: OutputColumn, type_: str) -> SqlExpression:
 def _selected_key(key: ResultKey, columns: Sequence[OutputColumn], position: TextPosition) -> OutputColumn:
     found = key.find(columns)
     if not found:
-        hint = "Add it to the SELECT list: it becomes the key of the result's records."
+        hint = "Add the key column or expression to the SELECT list: the result's records need it as their key."
         raise refusal(position, f"The SELECT must include {key.label}.", hint)
     if len(found) > 1:
         hint = "Copy a key into the value with AS_VALUE(key) AS name."

@@ -126,7 +126,8 @@ class TokenCursor(Parser):
     def nested(self) -> Iterator[None]:
         self._nesting += 1
         if self._nesting > MAX_NESTING:
-            self.fail(f"The statement nests more than {MAX_NESTING} levels deep.", "Split it into several queries.")
+            hint = "Split the statement into several queries."
+            self.fail(f"The statement nests more than {MAX_NESTING} levels deep.", hint)
         yield
         self._nesting -= 1
 

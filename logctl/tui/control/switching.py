@@ -68,7 +68,7 @@ def _answered(app: DashboardApp, context: str, cluster: ShownCluster, warnings: 
     if app.wanted_context == context:
         app.wanted_context = ""
         app.show_cluster(cluster)
-        app.say(warnings[0] if warnings else f"{context} is shown", error=bool(warnings))
+        app.say(warnings[0] if warnings else f"context {context} is shown", error=bool(warnings))
 
 
 def _ask(app: DashboardApp, purpose: str) -> str:

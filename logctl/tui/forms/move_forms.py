@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 _THROTTLE: Final = FormField(
     "throttle",
     "Throttle",
-    help="Copy limit in bytes/s per broker, such as 50MiB; 'auto' adapts to the load; 'none' is full speed.",
+    help="Replication limit in bytes/s per broker, such as 50MiB; 'auto' adapts to the load; 'none' is full speed.",
     placeholder="auto",
     names="throttle",
 )
@@ -94,7 +94,7 @@ class RebalanceForm(HandMadeForm):
     def fields(self, values: FieldValues) -> Sequence[FormField]:
         drains = values["goal"] == "drain"
         goals = {"balance": "balance", "drain": "drain"}
-        about = "Even out the load, or move all replicas off some brokers."
+        about = "Balance the load across brokers, or move all replicas off some brokers."
         drained = "Move all replicas off these brokers."
         brokers = _broker_options(self.facts.get("node", ()), self._given_brokers)
         return [

@@ -84,7 +84,7 @@ class ClusterObserver:
     def _health(self) -> str:
         reading = self._newest.get(HEALTH.name, Reading(HEALTH.name))
         if reading.error is not None:
-            return f"no answer: {neutral(reading.error.message)}"
+            return f"health check got no answer: {neutral(reading.error.message)}"
         if reading.value is None:
             return "no answer from the cluster yet"
         serious = [item for item in reading.value.items if item["severity"] != "info"]

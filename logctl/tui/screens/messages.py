@@ -136,12 +136,12 @@ def _export(dashboard: Dashboard, items: Sequence[Item]) -> None:
         import os
 
         if os.path.lexists(os.path.expanduser(path)) and not is_confirmed:
-            return "this file exists; press enter again to replace it"
+            return "the export file exists; press enter again to replace it"
         whole = _whole(app, browsing)
         _in_thread(app, lambda: _exported(path, browsing.topic, records, whole, is_confirmed))
         return ""
 
-    lines = ["Writes one JSON line per record, in the format of `logctl record produce --json`."]
+    lines = ["The file gets one JSON line per record, in the format of `logctl record produce --json`."]
     title = f"Export {counted(len(records), 'marked record' if table.marks else 'shown record')}"
     app.push_screen(AskScreen(title, lines, take, text=f"{browsing.topic}.jsonl"))
 

@@ -60,10 +60,10 @@ def _about(playbook: Playbook) -> Iterator[Line]:
     from logctl.admin.playbooks.model import only_reads
 
     reads = only_reads(playbook.steps)
-    risk = ("Changes nothing.", GOOD) if reads else ("Makes changes, after showing a preview.", WARNING)
+    risk = ("Changes nothing.", GOOD) if reads else ("The playbook makes changes, after showing a preview.", WARNING)
     yield [(playbook.summary.removesuffix(" Changes nothing.") + " ", ""), risk]
     if playbook.contexts:
-        yield [(f"Runs only in a context that matches: {', '.join(playbook.contexts)}.", WARNING)]
+        yield [(f"The playbook runs only in a context that matches: {', '.join(playbook.contexts)}.", WARNING)]
     cells = max((len(parameter.name) for parameter in playbook.parameters), default=0) + 2
     for parameter in playbook.parameters:
         default = "" if parameter.default is None else f" (default: {parameter.default})"

@@ -87,7 +87,7 @@ class Topics(ResourceView):
         opens("topics.messages", "Open", "messages", "enter|m"),
         opens("topics.partitions", "Partitions", "partitions", "P", hint=False),
         opens("topics.configs", "Settings", "configs", "s"),
-        opens_row("topics.sql", "Ask in SQL", lambda item: ("sql", first_rows(item["name"])), "S")._replace(hint=False),
+        opens_row("topics.sql", "SQL query", lambda item: ("sql", first_rows(item["name"])), "S")._replace(hint=False),
         changes("topics.create", "New topic", ("topic", "create"), key="n", takes=0),
         changes("topics.alter", "Edit", ("topic", "alter"), _to_alter, "e", ONE),
         changes("topics.delete", "Delete", ("topic", "delete"), names("topics"), "ctrl+d"),
