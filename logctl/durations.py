@@ -49,7 +49,7 @@ def parse_timeout_s(text: str) -> float:
     if timeout_s > _BARE_TIMEOUT_MAX_S and _is_bare_number(text):
         number = text.strip()
         raise UsageError(
-            f"--timeout {number} may mean seconds or, as for Apache's tools, milliseconds",
+            f"--timeout {number} may mean seconds or, as in Apache Kafka's tools, milliseconds",
             f"write --timeout {number}ms or --timeout {number}s",
         )
     return timeout_s

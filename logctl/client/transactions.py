@@ -202,7 +202,9 @@ class TransactionalProducer:
             self._end(commit=True)
         except LogctlError as error:
             if self._requests.in_doubt:
-                raise CommitUnknown(f"the commit was sent, and its outcome is unknown: {error.message}") from error
+                raise CommitUnknown(
+                    f"the transaction's commit was sent, and its outcome is unknown: {error.message}"
+                ) from error
             raise self.fail(error) from error
         self._finish(self._needs_epoch or self._requests.in_doubt)
 

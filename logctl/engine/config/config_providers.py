@@ -93,7 +93,7 @@ def _from_file(parameters: Parameters, path: str, key: str) -> str:
     _check_allowed(parameters, path)
     values = {pair.name: pair.value for pair in read(path)}
     if key not in values:
-        raise _NothingThereError(f"{path} has no {key}")
+        raise _NothingThereError(f"{path} has no property {key}")
     return values[key]
 
 

@@ -101,7 +101,7 @@ def _lines_to_add(settings: Settings) -> str:
     best = max(settings.advertised, key=lambda one: (not is_loopback(one.host), one.protocol != "PLAINTEXT"))
     own = ListenerSettings(settings, best)
     hint = f"add the line {_NAME}={best.name}"
-    return f"{hint}, and for the nodes' login on that listener: {login_lines(own)}" if own.has_sasl else hint
+    return f"{hint}; so that nodes can log in on that listener, also add {login_lines(own)}" if own.has_sasl else hint
 
 
 def login_lines(own: ListenerSettings) -> str:

@@ -513,7 +513,7 @@ class Appender:
             try:
                 segment.seal()
             except DiskFault as fault:
-                self.notes.append(f"{fault.message}; the segment index stays in memory until written")
+                self.notes.append(f"{fault.message}; the segment index stays in memory until it can be written")
                 return
             self._flush_too(*segment.index_paths())
             self._unsealed.pop(0)

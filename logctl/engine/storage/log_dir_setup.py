@@ -118,7 +118,7 @@ class LogDirSetup:
             return None
         if self._settings.voters:
             raise UsageError(
-                "initial controllers cannot be named: the voters are fixed by controller.quorum.voters",
+                "initial controllers cannot be specified: the voters are fixed by controller.quorum.voters",
                 "remove controller.quorum.voters, or format without --standalone and --initial-controllers",
             )
         at = [

@@ -58,6 +58,8 @@ def _trigger(broker: Broker, topic: str, number: int, now_ms: int) -> int:
     if not broker.replicas.config_of(topic).compacts:
         raise WireError(errors.POLICY_VIOLATION, f"Topic {topic} is not compacted: its cleanup.policy lacks 'compact'")
     if not broker.cleaner.settings.enabled:
-        raise WireError(errors.POLICY_VIOLATION, f"log.cleaner.enable is false on broker {broker.node_id}")
+        raise WireError(
+            errors.POLICY_VIOLATION, f"Compaction is disabled: log.cleaner.enable is false on broker {broker.node_id}"
+        )
     broker.cleaner.trigger(replica, now_ms)
     return replica.log.end_offset

@@ -27,7 +27,10 @@ VERSIONS = (0, 1)
 def handle(broker: Broker, request: Request[ConsumerGroupHeartbeatRequest], now_ms: int) -> Answer:
     body = request.body
     if "consumer" not in broker.groups.settings.protocols:
-        raise WireError(errors.UNSUPPORTED_VERSION, "group.coordinator.rebalance.protocols lacks 'consumer'")
+        raise WireError(
+            errors.UNSUPPORTED_VERSION,
+            "The consumer group protocol is disabled: group.coordinator.rebalance.protocols lacks 'consumer'",
+        )
     if not broker.may(request, AclOperation.READ, AclResource.GROUP, body.group_id):
         raise WireError(errors.GROUP_AUTHORIZATION_FAILED)
     names = body.subscribed_topic_names or ()

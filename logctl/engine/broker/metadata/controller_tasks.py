@@ -151,7 +151,7 @@ class ControllerTasks:
         if session_ms != before_ms:
             self._logged_session_ms = session_ms
             grew = session_ms > before_ms
-            reason = "A broker was fenced, but was slow, not down" if grew else "No slow broker was fenced recently"
+            reason = "A fenced broker was only slow, not down" if grew else "No slow broker was fenced recently"
             self._log_event("controller", f"{reason}: the broker session timeout is now {session_ms} ms")
 
     def _is_unfenced(self, broker_id: int) -> bool:

@@ -509,7 +509,7 @@ class MetadataLog:
         if self._working.transaction_start is not None:
             from logctl.wire.stored.abort_transaction_record import AbortTransactionRecord
 
-            records.append(AbortTransactionRecord(reason="its leader is gone"))
+            records.append(AbortTransactionRecord(reason="the quorum leader changed during the transaction"))
         if not self._working.metadata_version:
             records += first_records(self._disk, self._log_dir)
         if records:

@@ -62,7 +62,7 @@ _NOT_UNDERSTOOD: Final = (errors.INVALID_VOTER_KEY, errors.INCONSISTENT_VOTER_SE
 _DISAGREEMENTS: Final = {
     errors.CLUSTER_AUTHORIZATION_FAILED: (
         "{who} refuses the principal of this node: add that principal to super.users on every node. The log of the "
-        "refusing node shows the line to add"
+        "refusing node shows the super.users line to use"
     ),
     errors.INCONSISTENT_CLUSTER_ID: "{who} belongs to another cluster: it does not take part in this quorum. "
     "Compare cluster.id in meta.properties and the addresses of the voters",

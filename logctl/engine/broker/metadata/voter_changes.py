@@ -179,7 +179,9 @@ class VoterChanges:
         self._check_leader(cluster_id)
         metadata = self._metadata
         if not metadata.raft.has_committed:
-            raise WireError(errors.REQUEST_TIMED_OUT, "The quorum leader has not committed a record yet; try again")
+            raise WireError(
+                errors.REQUEST_TIMED_OUT, "The quorum leader has not committed a record in its epoch yet; try again"
+            )
         if self._asking or metadata.voters.newest.offset >= metadata.high_watermark:
             raise WireError(errors.REQUEST_TIMED_OUT, "Another change of the voters is under way; try again")
 

@@ -290,7 +290,8 @@ class Replica(WatchKey):
         if acks == -1 and self.short_of_isr:
             wanted = self.log.config.min_insync_replicas
             raise WireError(
-                errors.NOT_ENOUGH_REPLICAS, f"{len(self.isr)} replica(s) in sync, but min.insync.replicas is {wanted}"
+                errors.NOT_ENOUGH_REPLICAS,
+                f"The partition has {len(self.isr)} replica(s) in sync, but min.insync.replicas is {wanted}",
             )
         appended = self.log.stage(batches, self.leader_epoch, now_ms, CLIENT)
         if appended.duplicate:
