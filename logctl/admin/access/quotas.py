@@ -346,7 +346,7 @@ class ImportQuotas(NamedTuple):
             f"import the quotas of {len(self.quotas)} entities",
             changes,
             tuple(step for plan in plans for step in plan.steps),
-            tuple(note for plan in plans for note in plan.notes) or ("the file contains no quotas",) * (not plans),
+            tuple(note for plan in plans for note in plan.notes) or ("no quotas to import were found",) * (not plans),
             tuple(warning for plan in plans for warning in plan.warnings),
             snapshot.cluster_id,
             Wants(looks=tuple(change.resource for change in changes)),

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class ListedToken(TypedDict):
-    name: Annotated[str, "the id of the token"]
+    name: Annotated[str, "the id of the delegation token"]
     owner: Annotated[str, "the principal that the token logs in as"]
     requester: Annotated[str | None, "the principal that created the token; null: not reported"]
     renewers: list[str]

@@ -410,7 +410,8 @@ def _password(arguments: Mapping[str, Any]) -> Secret:
 
     found = resolve(arguments["password_from"], purpose, _nobody_to_ask)
     if not found:
-        raise UsageError(f"{purpose}, read from {arguments['password_from']}, is empty", "store a password there")
+        source = arguments["password_from"]
+        raise UsageError(f"{purpose}, read from {source}, is empty", f"store the password in {source}")
     return found
 
 

@@ -64,7 +64,10 @@ LagLimit = Annotated[
 ]
 TimeLagLimit = Annotated[
     str | None,
-    Argument("Show only groups whose oldest unread record has this age, such as '>5m' or '<=30s'.", "'>DURATION'"),
+    Argument(
+        "Show only groups whose oldest unread record's age meets this condition, such as '>5m' or '<=30s'.",
+        "'>DURATION'",
+    ),
 ]
 Times = Annotated[
     bool | None,
@@ -215,7 +218,10 @@ def lag(
     time_lag: TimeLagLimit = None,
     fail_on: Annotated[
         FailOn | None,
-        Argument("Exit with code 1 if a group's lag has at least this severity; with 'any', if any group is listed."),
+        Argument(
+            "Exit with code 1 if a listed group's lag verdict is at least this severe (from mild to severe: warning, "
+            "rewinding, stalled, stopped). With 'any', exit with code 1 if any group is listed."
+        ),
     ] = None,
     time: Times = None,
     window: Span = None,

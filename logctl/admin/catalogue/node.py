@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 Data = Annotated[
     str | None,
     Argument(
-        "Data folder of the local nodes, as given to `logctl up`. Default: the folder of the connected cluster.",
+        "Data folder of the local nodes, as given to `logctl up`. Default: the connected cluster's data folder.",
         "DIR",
     ),
 ]
@@ -48,7 +48,7 @@ RollingData = Annotated[
     str | None,
     Argument(
         "Data folder of local nodes, as given to `logctl up`. Default: the machines in the `nodes` list of the context "
-        "in use, or else the folder of the connected cluster.",
+        "in use, or else the connected cluster's data folder.",
         "DIR",
     ),
 ]

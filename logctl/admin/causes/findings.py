@@ -177,7 +177,8 @@ def _replication(view: ClusterView, found: Sequence[HealthFinding]) -> Cause:
         "cluster",
         partitions_text(worst),
         (f"replicas on {brokers_text(lagging)} are out of sync: " if lagging else "") + topics_text(worst),
-        hint="a broker that has just started catches up by itself; otherwise check its log, disk and network",
+        hint="a broker that has just started catches up by itself; "
+        "if replicas stay out of sync, check their broker's log, disk and network",
         effects=map(finding_text, found) if len(found) <= _FEW else effects_of(found),
         remedies=[read_remedy("list the partitions", ["partition", "list", flag])],
         variant="replication",

@@ -83,7 +83,7 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
     more = f" and {len(stuck) - 1:,} more" if len(stuck) > 1 else ""
     hint = "check the consumer's log for an error at the committed offset"
     if not certain:
-        hint = "the group may only be slow: `logctl group lag --for 30s` shows whether it is stalled"
+        hint = "the group may be slow rather than stalled: `logctl group lag --for 30s` shows whether it is stalled"
     if backlog.members:
         hint += (
             "; a group with members cannot be reset, so to skip the record at the committed offset, logctl first "

@@ -148,7 +148,10 @@ def _delay_findings(name: str, delays_ms: Mapping[str, int], retention_ms: Mappi
     findings = []
     for topic, delay_ms in delays_ms.items():
         if 0 <= (limit_ms := retention_ms.get(topic, -1)) * _NEAR_RETENTION_SHARE <= delay_ms:
-            figures = f"the oldest is {duration_text(delay_ms)} old, and retention.ms is {duration_text(limit_ms)}"
+            figures = (
+                f"the oldest uncopied record is {duration_text(delay_ms)} old, "
+                f"and retention.ms is {duration_text(limit_ms)}"
+            )
             hint = f"raise retention.ms of topic {topic} on the source cluster until the mirror has caught up"
             findings.append(_finding(name, f"{_NEAR_RETENTION}{topic}: {figures}", hint))
     if late := sorted((topic for topic in delays_ms if delays_ms[topic] >= _BEHIND_MS), key=lambda t: -delays_ms[t]):

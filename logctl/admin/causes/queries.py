@@ -86,7 +86,8 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
                 sentence, hint = f"the query {' and '.join(facts)}", f"`logctl query describe {query.id}`"
                 findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, f"see {hint}"))
     if unassigned:
-        which = f"query {unassigned[0][0].id}" if len(unassigned) == 1 else f"{len(unassigned):,} of the queries"
+        several = f"{len(unassigned):,} of the continuous queries"
+        which = f"query {unassigned[0][0].id}" if len(unassigned) == 1 else several
         findings.append(_warning(_SERVICE, f"no SQL service runs {which}", unassigned[0][1].advice))
     return findings
 

@@ -143,7 +143,7 @@ def stale(moved: Iterable[tuple[Change, State]], types: Types = MappingProxyType
 
 def _told(before: State, seen: State, types: Types) -> str:
     if before is None:
-        return "the resource did not exist then, and exists now"
+        return "the resource did not exist at planning time, but exists now"
     if seen is None:
         return "the resource no longer exists"
     was, now = flat(before), flat(seen)

@@ -105,7 +105,7 @@ def _set_state(state: str, api: ConnectApi, arguments: Arguments) -> Result:
     except NotFound as error:
         if state != STOPPED:
             raise
-        hint = "stopping needs workers of Apache Kafka 3.5 or later; use `logctl connector pause`"
+        hint = "stopping a connector needs workers of Apache Kafka 3.5 or later; use `logctl connector pause` instead"
         raise OperationFailed(f"connector {before.name} cannot be stopped: {error.message}", hint) from None
     failed = {task.task for task in before.failures if task.task is not None}  # these stay failed
     stale = None if before.instance.state == state else before

@@ -21,7 +21,7 @@ def read_loggers(api: ConnectApi) -> dict[str, Mapping[str, Any]]:
     """The loggers of the worker that answers, each with `level` and perhaps `last_modified`."""
     loggers = api.find("/admin/loggers")
     if loggers is None:
-        hint = "if the worker has admin.listeners, give that address with --connect"
+        hint = "if the worker sets admin.listeners, give the admin listener's URL with --connect"
         raise OperationFailed(
             f"the Connect worker at {api.service.url} does not serve its log levels (/admin/loggers)", hint
         )

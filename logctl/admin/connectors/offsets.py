@@ -187,7 +187,7 @@ def _changed(api: ConnectApi, name: str, wanted: Offsets, verb: str) -> tuple[st
             if refusal is not None:
                 break
             backoff.pause(api.deadline)
-    unconfirmed = f"the worker did not report the new offsets of connector {name} {api.deadline.limit}"
+    unconfirmed = f"the Connect worker did not report the new offsets of connector {name} {api.deadline.limit}"
     reason = refusal.message if refusal else unconfirmed
     if left is not None and (moved := [_label(partition) for partition in due if partition not in left]):
         raise PartialFailure(

@@ -163,7 +163,7 @@ def _joined(verb: str, names: Sequence[str], parts: Sequence[Plan], wants: Wants
 
 
 def _failure_warnings(connector: Connector) -> tuple[str, ...]:
-    advice = "to retry, run `logctl connector restart --failed`"
+    advice = "to restart the failed connector or tasks, run `logctl connector restart --failed`"
     return (f"connector {connector.name}: {connector.cause}; {advice}",) if connector.failures else ()
 
 
