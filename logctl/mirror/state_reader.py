@@ -99,7 +99,7 @@ def _records(topic: str, answer: Any) -> Iterator[tuple[Record | None, int]]:
                 yield from ((record, record.offset + 1) for record in iter_records(batch))
             yield None, header.last_offset + 1
     except WireError as error:
-        raise UnreadableMirrorState(topic, f"a batch is damaged ({error})") from error
+        raise UnreadableMirrorState(topic, f"a record batch is damaged ({error})") from error
 
 
 def _fetch(

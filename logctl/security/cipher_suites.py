@@ -25,7 +25,8 @@ def restrict(context: ssl.SSLContext, suites: Sequence[str]) -> None:
     has_1_3 = not _OF_TLS_1_3.isdisjoint(suites) and context.maximum_version != ssl.TLSVersion.TLSv1_2
     if not has_1_2 and not has_1_3:
         hint = f"name available suites, for example {_PREFERRED},TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"
-        raise UsageError("ssl.cipher.suites names no suite that is available with ssl.enabled.protocols", hint)
+        problem = "ssl.cipher.suites names no suite that is available with the TLS versions in ssl.enabled.protocols"
+        raise UsageError(problem, hint)
     if has_1_3 and _PREFERRED not in suites:
         hint = f"add {_PREFERRED} to ssl.cipher.suites, or set ssl.enabled.protocols=TLSv1.2"
         raise UsageError(f"ssl.cipher.suites: TLS 1.3 cannot be served without {_PREFERRED}", hint)

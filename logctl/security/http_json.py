@@ -206,7 +206,8 @@ class JsonService:
             self.close()
             raise OperationFailed(f"the response of {service} exceeds {_SERVICE_RESPONSE_BYTES_MAX >> 20} MiB")
         if 300 <= status < 400:
-            raise OperationFailed(f"{service} redirects ({status} {reason})", "give the URL of the service itself")
+            hint = "logctl does not follow redirects; give the service's final URL"
+            raise OperationFailed(f"{service} redirects ({status} {reason})", hint)
         try:
             response = JsonResponse(status, reason, json.loads(data) if data.strip() else None)
         except (ValueError, RecursionError):

@@ -126,7 +126,7 @@ class _ServiceMonitor:
         yield Family("logctl_service_ready", "gauge", "1 while the service's /ready returns HTTP 200.").add(
             not self.obstacle()
         )
-        yield Family("logctl_service_problem", "gauge", "1 while `logctl service list` shows a problem.").add(
+        yield Family("logctl_service_problem", "gauge", "1 while the service reports a problem.").add(
             described.problem is not None
         )
         yield Family("logctl_service_cluster_reachable", "gauge", "1 while the service reaches its Kafka cluster.").add(

@@ -49,7 +49,7 @@ class MskIamLogin:
             signer = SigV4QueryAuth(self._credentials(), "kafka-cluster", self._region_of(host), _SIGNATURE_LIFETIME_S)
         except (BotoCoreError, ClientError) as error:
             hint = "check your AWS login with `aws sts get-caller-identity`"
-            raise AccessDenied(f"no AWS credentials: {error}", hint) from None
+            raise AccessDenied(f"no AWS credentials could be loaded: {error}", hint) from None
         request = AWSRequest("GET", f"https://{host}/", params={"Action": "kafka-cluster:Connect"})
         signer.add_auth(request)
         signed = {name.lower(): value for name, value in parse_qsl(urlsplit(request.url).query)}

@@ -104,7 +104,8 @@ def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, ca_file:
                 "check the OAuth client id, client secret and scope",
             ) from None
         except ValueError as error:
-            raise Unreachable(f"{url} did not return a token: {error}", f"check {ENDPOINT}") from None
+            problem = f"the OAuth token endpoint {url} did not return a token: {error}"
+            raise Unreachable(problem, f"check {ENDPOINT}") from None
 
     return fetch
 

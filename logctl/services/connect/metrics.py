@@ -13,9 +13,17 @@ class ConnectMetrics(JvmMetrics):
     status_path = "/connectors?expand=status"
 
     def status_families(self, document: Any) -> list[Family]:
-        connectors = Family("kafka_connect_connector_status", "gauge", "A connector's state.", ("connector", "status"))
+        connectors = Family(
+            "kafka_connect_connector_status",
+            "gauge",
+            "Always 1; the status label is the connector's current state.",
+            ("connector", "status"),
+        )
         tasks = Family(
-            "kafka_connect_connector_task_status", "gauge", "A task's state.", ("connector", "task", "status")
+            "kafka_connect_connector_task_status",
+            "gauge",
+            "Always 1; the status label is the connector task's current state.",
+            ("connector", "task", "status"),
         )
         for name, expanded in document.items():
             status = expanded["status"]

@@ -192,7 +192,8 @@ def _download(source: PluginSource, folder: Path, progress: Progress | None) -> 
     """A jar comes with its dependencies; an archive holds them."""
     coordinates = Coordinates(*source.origin.split(":"))
     excluded = _OF_WORKER if coordinates.packaging == "jar" else ("*:*",)
-    request = MavenRequest(source.origin, [coordinates], "install the plugin's archive", excluded, source.repository)
+    alternative = "download the plugin's archive yourself and install it from that file"
+    request = MavenRequest(source.origin, [coordinates], alternative, excluded, source.repository)
     copy_artifacts(request, folder, progress)
     return sorted(folder.glob("*"))
 

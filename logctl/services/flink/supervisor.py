@@ -91,7 +91,7 @@ def parse_flink_settings(pairs: Sequence[str]) -> dict[str, str]:
                 "choose the gateway's port with --port",
             )
         if name == "taskmanager.numberOfTaskSlots":
-            raise UsageError(f"the setting {name} cannot be given with -c", "use --slots")
+            raise UsageError(f"the setting {name} cannot be given with -c", "set the number of task slots with --slots")
         settings[name] = value
     return settings
 

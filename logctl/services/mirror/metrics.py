@@ -65,9 +65,9 @@ class MirrorMetrics(ServiceMetrics):
 
     def families(self) -> Iterator[Family]:
         assignment, progress = self._assignment(), self._worker.progress()
-        yield self._single("records_total", "counter", "Records committed on the target cluster.", progress.records)
-        yield self._single("bytes_total", "counter", "Bytes committed on the target cluster.", progress.size_bytes)
-        yield self._single("errors_total", "counter", "Errors that interrupted copying.", self._worker.failures)
+        yield self._single("records_total", "counter", "Records copied to the target cluster.", progress.records)
+        yield self._single("bytes_total", "counter", "Bytes copied to the target cluster.", progress.size_bytes)
+        yield self._single("errors_total", "counter", "Errors that interrupted mirroring.", self._worker.failures)
         if assignment is None:
             return
         yield self._single(

@@ -184,7 +184,10 @@ class MirrorSupervisor:
                 self._service.log("definition", f"All instances of mirror {self._mirror} now use {changes}")
         if self._definition.reverses is not None:
             earlier = self._definition.reverses
-            message = f"This mirror copies in the opposite direction of mirror {earlier}, from where {earlier} ended"
+            message = (
+                f"Mirror {self._mirror} copies in the opposite direction of mirror {earlier}, "
+                f"starting at the offsets where {earlier} ended"
+            )
             self._service.log("definition", message)
 
     def _require_definition(self) -> None:
@@ -312,7 +315,8 @@ class MirrorSupervisor:
         if stored != self._definition:
             refuse_other_mirror(stored, self._definition)
             if changes := definition_changes(self._definition, stored):
-                self._service.log("definition", f"Another instance set options of mirror {self._mirror}: {changes}")
+                message = f"Another instance of mirror {self._mirror} changed the mirror's options: {changes}"
+                self._service.log("definition", message)
             self._definition = stored
 
     def _reassign(self) -> None:

@@ -69,7 +69,8 @@ class RegistryMetrics(ServiceMetrics):
             list(self._requests.copy().items()),
         )  # fmt: skip
         yield Family(
-            "logctl_registry_request_duration_seconds", "histogram", "Time to answer a request.", ("method",),
+            "logctl_registry_request_duration_seconds", "histogram",
+            "Time that the schema registry takes to answer an HTTP request.", ("method",),
             [((method,), buckets) for method, buckets in self._durations.items()],
         )  # fmt: skip
         if not store.loaded.done():

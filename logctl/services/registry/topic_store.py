@@ -241,7 +241,7 @@ class TopicStore:
         self._apply(self.state, records)
         self.read_error = None
         if self._logged.pop("reader", None):
-            self._log("connected", f"Topic {self.settings.topic} can be read again")
+            self._log("connected", f"The registry can read topic {self.settings.topic} again")
         if position != self.position:
             self.position = position
             self._notify()
@@ -315,7 +315,7 @@ class TopicStore:
         if error is not None:
             self._log_once("topic", "warning", f"The registry refuses writes: {with_hint(error)}")
         elif self._logged.pop("topic", None):
-            self._log("topic", f"Topic {self.settings.topic} can be written again")
+            self._log("topic", f"The registry can use topic {self.settings.topic} for writes again")
         self.topic_error = error
 
     def require_usable_topic(self) -> None:

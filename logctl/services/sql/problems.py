@@ -53,7 +53,8 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path) -> QueryP
         )
         return QueryProblem(f"the query's local state cannot be used: {first_line}", advice)
     advice = f"see `logctl service logs`; to try again, pause and resume query {query.id}"
-    return QueryProblem(f"an unexpected error occurred: {type(error).__name__}: {first_line}", advice, is_final=True)
+    problem = f"an unexpected error occurred in the query: {type(error).__name__}: {first_line}"
+    return QueryProblem(problem, advice, is_final=True)
 
 
 def is_out_of_memory(error: Exception) -> bool:

@@ -124,7 +124,7 @@ class QueryWorker:
         limits = self._settings.limits
         if is_out_of_memory(error) and limits.step_bytes > SMALLEST_STEP_BYTES:
             self._settings = self._settings._replace(limits=limits._replace(step_bytes=limits.step_bytes // 4))
-            self._announce(None, "out of memory; the query continues with fewer records at a time")
+            self._announce(None, "the query ran out of memory, and continues with fewer records at a time")
             return
         self.failures += 1
         problem = problem_of(error, query, self._folder)

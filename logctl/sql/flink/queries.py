@@ -82,7 +82,8 @@ class _QueryStages:
 
     def __init__(self, plan: QueryPlan, readings: Mapping[str, TopicReading]) -> None:
         if plan.window is not None and plan.join is not None and plan.join.right.kind == "STREAM":
-            raise unsupported("a window over a join of two streams", "join in one query, and aggregate in a second one")
+            hint = "join the streams in one query, and aggregate its result in a second query"
+            raise unsupported("a window over a join of two streams", hint)
         self._plan = plan
         self._joins_table = plan.join is not None and plan.join.right.kind == "TABLE"
         self._sources: dict[str, FlinkSource] = {}
@@ -192,7 +193,7 @@ class _QueryStages:
         if len(key_columns) != 1 or not isinstance(tree, exp.Column) or tree.name != key_columns[0].name:
             raise unsupported(f"a join with table {join.right.name} on anything but a single-column primary key")
         if join.left_key.type != key_columns[0].type or join.right_key.type != key_columns[0].type:
-            hint = "cast the stream's key"
+            hint = "cast the stream's join key to the type of the table's primary key"
             raise unsupported(f"a join with table {join.right.name} on keys of different types", hint)
         version_time, columns = table.event_time(1), [f"{sql} AS {name}" for sql, name in self._selected["r"].items()]
         self._views.append(
