@@ -88,7 +88,8 @@ def _operation(text: str, statement: SqlStatement, options: SqlOptions) -> Unres
         if statement.action == "TERMINATE":
             return TerminateQueries(chosen)
         return PauseQueries(chosen, is_paused=statement.action == "PAUSE")
-    raise UsageError("SET applies only to later statements, and no statement follows", "use SET in `logctl sql`")
+    hint = "run SET in `logctl sql`, before the statements that it should apply to"
+    raise UsageError("SET applies only to later statements, and no statement follows", hint)
 
 
 def declared_relations(session: Session) -> Callable[[str], SqlRelation | None]:

@@ -29,7 +29,7 @@ class ListedTierError(TypedDict):
 
 
 class ListedTier(TypedDict):
-    name: Annotated[str, "TOPIC, or TOPIC:PARTITION with --partitions"]
+    name: Annotated[str, "the topic's name; with --partitions, TOPIC:PARTITION"]
     topic: str
     partition: Annotated[int | None, "the partition number; null in a row for a whole topic"]
     leader: Annotated[int | None, "broker id of the partition's leader; null for a whole topic, or without a leader"]

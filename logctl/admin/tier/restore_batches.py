@@ -132,5 +132,6 @@ class RestoredBatches:
             f"at offset {offset}, so {effect}"
         )
         if self._on_damage is None:
-            raise OperationFailed(message, "repair the object and restore into a new topic, or add --skip-damaged")
+            hint = "repair the object in the remote store and restore into a new topic, or add --skip-damaged"
+            raise OperationFailed(message, hint)
         self._on_damage(message)

@@ -46,12 +46,12 @@ def check_target(topic: Topic, folder: str, partitions: int) -> None:
         raise Declined(f"cannot restore into topic {topic.name}, which is the source of the segments to restore", hint)
     if len(topic.partitions) < partitions:
         has = counted(len(topic.partitions), "partition")
-        raise Declined(f"topic {topic.name} exists with {has}, and the restore needs {partitions}", hint)
+        raise Declined(f"topic {topic.name} exists with {has}, but the restore needs {partitions} partitions", hint)
     configs = topic.configs or {}
     if lacking := [f"{name}={value}" for name, value in KEPT_SETTINGS.items() if configs.get(name) != value]:
         raise Declined(
             f"topic {topic.name} lacks the settings that keep restored records unchanged: {', '.join(lacking)}",
-            f"{hint}, or give an empty topic these settings",
+            f"{hint}, or create an empty topic with these settings and restore into it",
         )
 
 
@@ -80,7 +80,7 @@ class _RestoreRun:
         self._has_faults = bool(arguments["has_faults"])
         self._sources: list[RestoredBatches] = []
         if topic_of_folder(self._folder) is None or not self._planned:
-            raise ValueError("the restore step names no topic folder of the store, or no partitions")
+            raise ValueError("the restore plan lacks the topic's folder in the remote store, or the partitions")
         self._store = open_named_store(arguments["url"], arguments["store_settings"])
         self._topic_id = bytes(16)
         self._skipped: dict[str, None] = {}

@@ -49,7 +49,8 @@ class Elect(NamedTuple):
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
         if self.places is not None and not self.places:
-            raise UsageError("no partition was named", "name TOPIC or TOPIC:PARTITION, or --all-topic-partitions")
+            hint = "name the partitions as TOPIC or TOPIC:PARTITION, or give --all-topic-partitions"
+            raise UsageError("no partition was named", hint)
 
     def wants(self) -> Wants:
         return Wants(None if self.places is None else tuple(self.places), near=True)

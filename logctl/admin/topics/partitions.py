@@ -50,7 +50,7 @@ def moves(cluster: Cluster, deadline: Deadline) -> dict[TopicPartition, Partitio
     except (NotOffered, AccessDenied):
         return None
     if response.error_code != errors.NONE:
-        error = refusal("running reassignments", response.error_code, response.error_message)
+        error = refusal("cannot list the running reassignments", response.error_code, response.error_message)
         if isinstance(error, AccessDenied):
             return None
         raise error

@@ -263,7 +263,8 @@ def _reported(
     problems = tuple(_problem(node, place, failure) for node in nodes for failure in replicas[node].failures)
     for node in nodes:
         if replicas[node].error_code != errors.NONE:
-            failures[f"{name} on broker {node}"] = refusal(f"{name} on broker {node}", replicas[node].error_code)
+            subject = f"cannot describe the tiered storage of partition {name} on broker {node}"
+            failures[f"{name} on broker {node}"] = refusal(subject, replicas[node].error_code)
     if leader is None:
         failures[name] = leaderless([place])
     entry = None if leader is None else replicas.get(leader)
@@ -331,7 +332,7 @@ def _offsets(
         for entry in topic.partitions:
             name = f"{topic.name}:{entry.partition_index}"
             if entry.error_code not in (errors.NONE, errors.UNSUPPORTED_VERSION):
-                failures[name] = refusal(f"offsets of {name}", entry.error_code)
+                failures[name] = refusal(f"cannot list the offsets of partition {name}", entry.error_code)
             elif entry.error_code == errors.NONE and entry.offset >= 0:
                 found[topic.name, entry.partition_index] = entry.offset
     return found

@@ -176,7 +176,8 @@ def _moves(cluster: Cluster, failures: dict[str, LogctlError], deadline: Deadlin
     try:
         return moves(cluster, deadline.at_most(deadline.left_s / 2))
     except (Unreachable, DeadlineExceeded) as silent:
-        failures["moving partitions"] = type(silent)(f"running reassignments: {silent.message}", silent.hint)
+        message = f"cannot list the running reassignments: {silent.message}"
+        failures["moving partitions"] = type(silent)(message, silent.hint)
         return None
 
 

@@ -91,7 +91,8 @@ def _take(answer: Any, found: Producers, trouble: dict[TopicPartition, LogctlErr
         for entry in topic.partitions:
             place = topic.name, entry.partition_index
             if entry.error_code:
-                error = refusal(f"partition {place[1]} of {place[0]}", entry.error_code, entry.error_message)
+                subject = f"cannot describe the producers of partition {place[1]} of {place[0]}"
+                error = refusal(subject, entry.error_code, entry.error_message)
                 (trouble if errors.describe(entry.error_code).retriable else found.failures)[place] = error
                 continue
             found.states.extend(

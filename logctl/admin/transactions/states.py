@@ -232,7 +232,7 @@ def _ask_coordinators(
 def _take_description(node: int, state: Any, trouble: dict[str, LogctlError], found: FoundTransactions) -> None:
     key = state.transactional_id
     if state.error_code:
-        error = refusal(f"transactional id {key}", state.error_code)
+        error = refusal(f"cannot describe transactional id {key}", state.error_code)
         (trouble if state.error_code in _COME_AGAIN else found.failures)[key] = error
         return
     places = tuple(sorted((topic.topic, number) for topic in state.topics for number in topic.partitions))

@@ -189,7 +189,7 @@ def write_abort_marker(
         if code == errors.NONE:
             return None
         if deadline.expired or not errors.describe(code).retriable:
-            return refusal(f"partition {place[1]} of {place[0]}", code)
+            return refusal(f"cannot abort the transaction in partition {place[1]} of {place[0]}", code)
         backoff.pause(deadline)
         cluster.refresh(deadline, (place[0],))
 

@@ -66,7 +66,7 @@ def _wait_for_broker(session: Session, call: str) -> None:
             return
         except Unreachable as silent:
             if not is_reported:
-                warn(f"{silent.message}; waiting for {session.timeout_s:g} s")
+                warn(f"{silent.message}; waiting for {session.timeout_s:g} s at most, until a broker answers")
                 is_reported = True
             if session.deadline.expired:
                 raise ScriptFailure(
