@@ -92,7 +92,7 @@ def _flag(pair: str) -> Given:
     name, equals, value = pair.partition("=")
     name, value = name.strip(), value.strip()
     if not equals or not name:
-        raise UsageError("-X: a client property has the form name=value")
+        raise UsageError("invalid -X argument: a client property has the form name=value")
     _check_flag(name)
     if is_secret(name) and not _refers(name, value):
         raise UsageError(

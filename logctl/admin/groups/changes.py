@@ -133,7 +133,7 @@ def _lost_or(failure: LogctlError | None) -> LogctlError | None:
     """A request without a response may have been carried out; the verification finds out."""
     if isinstance(failure, Unreachable | DeadlineExceeded):
         raise DeadlineExceeded(
-            f"{failure.message}; whether the change was applied is unknown", failure.hint
+            f"{failure.message}; whether the change to the group was applied is unknown", failure.hint
         ) from failure
     return failure
 

@@ -70,7 +70,7 @@ def _limit(flag: str, text: str | None, parse: Callable[[str], float]) -> Callab
         return None
     found = re.fullmatch(r"\s*(>=|<=|>|<|)\s*(\S+)\s*", text)
     if found is None:
-        raise UsageError(f"{flag} {text!r}: a comparison was expected", f"quote the comparison: {flag} '>1000'")
+        raise UsageError(f"{flag} {text!r}: not a valid threshold", f"quote the comparison: {flag} '>1000'")
     compare, limit = _COMPARISONS[found[1]], parse(found[2])
     return lambda value: compare(value, limit)
 

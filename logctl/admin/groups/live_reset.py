@@ -70,7 +70,8 @@ def _remove_and_commit(coordinators: Coordinators, group: Group, offsets: Offset
     requests.append(offsets_request(cluster, group.name, group.kind, offsets))
     gathered = cluster.client.scatter({number: (address, request) for number, request in enumerate(requests)}, deadline)
     for error in gathered.missing.values():
-        raise DeadlineExceeded(f"{error.message}; whether the change was applied is unknown", error.hint) from error
+        message = f"{error.message}; it is unknown whether the offsets of group {group.name} were reset"
+        raise DeadlineExceeded(message, error.hint) from error
     *removals, commit = (gathered.answers[number] for number in range(len(requests)))
     refusals = (code for code in map(leave_code, removals) if code not in (errors.NONE, errors.UNKNOWN_MEMBER_ID))
     return worst_code(commit) and next(refusals, worst_code(commit))

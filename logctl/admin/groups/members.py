@@ -141,7 +141,7 @@ def remove(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
     failure = answers.failures.get(group)
     if isinstance(failure, Unreachable | DeadlineExceeded):
         raise DeadlineExceeded(
-            f"{failure.message}; whether the change was applied is unknown", failure.hint
+            f"{failure.message}; it is unknown whether the member was removed from group {group}", failure.hint
         ) from failure
     return {member_resource(member, group): failure}
 

@@ -24,7 +24,7 @@ class PeekedHeader(TypedDict):
 class PeekedRecord(TypedDict):
     offset: int
     place: Annotated[Literal["read", "next", "later"], "whether the record is before, at or after the committed offset"]
-    timestamp_ms: Annotated[int | None, "ms since 1970"]
+    timestamp_ms: Annotated[int | None, "the record's timestamp, in ms since 1970"]
     key: Annotated[str | None, "the record key, decoded as UTF-8, with invalid bytes as \\xNN"]
     value: Annotated[str | None, "the record value, decoded as UTF-8, with invalid bytes as \\xNN"]
     value_bytes: Annotated[int | None, "size of the record value; null for a tombstone"]

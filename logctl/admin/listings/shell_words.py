@@ -40,7 +40,7 @@ def split(line: str) -> list[str]:
 def quoted_words(line: str) -> list[str]:
     """The words with their quotation marks. Raises UsageError."""
     if re.sub(_WORD, "", line).strip():
-        raise UsageError("a quotation mark is not closed")
+        raise UsageError("a quotation mark is not closed in the input")
     return re.findall(_WORD, line)
 
 

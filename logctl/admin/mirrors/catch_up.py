@@ -37,7 +37,7 @@ FOLLOW_HINT: Final = (
     "repeat the failover after the mirror's next check of the source: `logctl mirror run` checks at its start, and "
     "then every --topic-interval; `logctl mirror status` shows the mirror's problems"
 )
-_WITHOUT_SCHEMAS: Final = "to fail over without the schemas, run the mirror without --schemas first"
+_WITHOUT_SCHEMAS: Final = "to fail over without copying the schemas, first run the mirror without --schemas"
 
 
 class FailoverRefused(OperationFailed):

@@ -38,7 +38,7 @@ class DryRunTopic(TypedDict):
     partitions: int | None
     replication_factor: Annotated[int | None, "the topic's replication factor on the target cluster"]
     records: Annotated[
-        int | None, "upper limit of the records to copy: transaction markers, aborted and compacted records count too"
+        int | None, "upper bound of the records to copy; includes transaction markers, aborted and compacted records"
     ]
     size_bytes: Annotated[int | None, "bytes to copy, estimated from the size of the source's logs"]
     settings: Annotated[dict[str, str], "topic settings that would be set on the target now"]

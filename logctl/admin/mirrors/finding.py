@@ -33,7 +33,7 @@ class UndefinedMirror(OperationFailed):
     def __init__(self, name: str) -> None:
         super().__init__(
             f"mirror {name} has no stored configuration: its first start is under way, or has failed",
-            f"start the mirror with `logctl mirror run`, or remove its topics with `logctl mirror delete {name}`",
+            f"start the mirror with `logctl mirror run`, or remove its state topics with `logctl mirror delete {name}`",
         )
 
 
@@ -128,7 +128,7 @@ def reachable_source(session: Session, mirror: FoundMirror, source: str | None) 
         reason = f"{error.message}; name a context for the source with --from"
     except (DeadlineExceeded, Unreachable) as error:
         reason = error.message
-    session.front_end.warn(f"the figures of mirror {mirror.name} come from its last status report: {reason}")
+    session.front_end.warn(f"the offsets and lag of mirror {mirror.name} come from its last status report: {reason}")
     return None
 
 

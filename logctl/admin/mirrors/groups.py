@@ -128,7 +128,8 @@ class GroupLoss(NamedTuple):
     never_read: int | None
 
     def sentence(self) -> str:
-        parts = [f"its offsets were last read from the source {duration_text(max(0, now_ms() - self.read_ms))} ago"]
+        age = duration_text(max(0, now_ms() - self.read_ms))
+        parts = [f"the group's offsets were last read from the source {age} ago"]
         again = f"the group may consume up to {counted(self.read_again, 'record')} again"
         parts.append(again if self.read_again else "the group consumes no record twice")
         if self.not_copied is None or self.never_read is None:

@@ -42,7 +42,9 @@ class ListedMirrorTopic(TypedDict):
     target_topic: str
     partition: Annotated[int | None, "the partition number; null in the row of a whole topic"]
     partitions: Annotated[int, "the topic's number of mirrored partitions; 1 in the row of a partition"]
-    stopped: Annotated[int, "number of the row's partitions that the mirror has stopped copying"]
+    stopped: Annotated[
+        int, "number of the topic's partitions that the mirror has stopped copying; 0 or 1 in the row of a partition"
+    ]
     state: Annotated[
         str,
         "the copy's state: current, behind, stopped, waiting, unassigned (no instance runs), failed-over or unknown",

@@ -27,7 +27,9 @@ from logctl.mirror.topic_records import stored_topics
 
 _EFFECTS: Final = {
     StopCause.TOMBSTONES_EXPIRED: "the target topic may keep record keys that were deleted on the source",
-    StopCause.SOURCE_RECREATED: "the target keeps the deleted topic's records, followed by the new topic's records",
+    StopCause.SOURCE_RECREATED: (
+        "the target keeps the deleted source topic's records, followed by the new topic's records"
+    ),
     StopCause.SOURCE_TRUNCATED: "the target topic keeps the records that the source has lost",
     StopCause.TARGET_RECREATED: "records that existed only in the deleted target topic are lost",
     StopCause.FOREIGN_RECORDS: "records that the mirror did not write stay in the target topic",
@@ -80,7 +82,7 @@ class ResumeMirror(NamedTuple):
                 if stop.resumed is None:
                     notes.append(f"copying {partition_label(partition)} stays stopped: {stop.problem}")
                 elif is_accepted(control, partition, stop):
-                    notes.append(f"partition {partition_label(partition)} has been resumed already")
+                    notes.append(f"copying {partition_label(partition)} has been resumed already")
                 else:
                     stops[partition] = stop
             if not found:

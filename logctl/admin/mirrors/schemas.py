@@ -29,8 +29,8 @@ _RECHECK_S: Final = 300.0
 """Between comparisons of a subject whose versions have not changed on the source."""
 _DEFAULT_LEVEL: Final = "BACKWARD"
 _CONFLICT_ADVICE: Final = (
-    "records with these schema ids cannot be decoded correctly on the target; use an empty registry there, or delete "
-    "the conflicting versions permanently with `logctl schema delete`"
+    "records with the conflicting schema ids cannot be decoded correctly on the target; use an empty schema registry "
+    "for the target, or delete the conflicting versions permanently with `logctl schema delete`"
 )
 
 

@@ -89,8 +89,8 @@ class _MirrorFigures:
         logs = read_source_logs(source, session.cluster, self.mirror.definition, known, session.deadline)
         if logs.is_reversed and self.state == "failed-over":
             session.front_end.note(
-                f"the figures of mirror {self.mirror.name} date from its failover: a later mirror has reversed the "
-                "direction of copying"
+                f"the offsets and lag of mirror {self.mirror.name} date from its failover: a later mirror has "
+                "reversed the direction of copying"
             )
             return
         self._logs, self._positions = logs, {**logs.first_positions, **self._positions}

@@ -115,9 +115,11 @@ def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedG
 def cancel_gates(moving: Sequence[HeldPartition], running: Collection[int]) -> Iterator[ClosedGate]:
     """A cancellation deletes the new replicas, which may be the better ones by now."""
     if down := [one for one in moving if any(broker not in running for broker in one.settled)]:
-        yield ClosedGate("broker-down", f"cancelling returns partitions to brokers that are down: {_names(down)}")
+        sentence = f"cancelling the reassignment returns partitions to brokers that are down: {_names(down)}"
+        yield ClosedGate("broker-down", sentence)
     if behind := [one for one in moving if any(broker in running for broker in one.lagging)]:
-        yield ClosedGate("under-replicated", f"cancelling returns partitions to out-of-sync replicas: {_names(behind)}")
+        sentence = f"cancelling the reassignment returns partitions to out-of-sync replicas: {_names(behind)}"
+        yield ClosedGate("under-replicated", sentence)
 
 
 def _names(partitions: Wave | Sequence[HeldPartition]) -> str:

@@ -33,7 +33,7 @@ class MovePartitions(NamedTuple):
         if len(set(self.brokers)) != len(self.brokers):
             raise UsageError(f"a broker is named twice: {','.join(map(str, self.brokers))}")
         if not self.listed and not (self.places and self.brokers):
-            raise UsageError("name the partitions to move, and the target brokers with --to")
+            raise UsageError("the partitions to move and their target brokers (--to) must both be given")
 
     def wants(self) -> Wants:
         topics = tuple(dict.fromkeys([*self.places, *(one.place[0] for one in self.listed)]))

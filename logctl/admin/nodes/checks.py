@@ -431,7 +431,7 @@ def _forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterato
 
 def _uncompacted(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for name, reason in sorted(view.uncompacted.items()):
-        hint = "fix the cause, then run `logctl compact trigger`; the log grows until then"
+        hint = "fix the cause, then run `logctl compact trigger`; the partition's log grows until it is compacted"
         yield _Finding(Severity.WARNING, f"partition {name}", f"the log cannot be compacted: {reason}", hint)
 
 
@@ -520,7 +520,7 @@ CHECKS: Final[dict[str, Check]] = {
         "open transactions that block read_committed consumers", ("topics", "transactions"), _open_transactions
     ),
     "rack-spread": Check("partitions in fewer racks than possible", ("topics",), _rack_spread, ("moves", "log_dirs")),
-    "differing-settings": Check("settings that should be equal on all brokers", ("settings",), _differing_settings),
+    "differing-settings": Check("broker settings that should be equal but differ", ("settings",), _differing_settings),
 }
 """Name of a check -> what it looks for and how."""
 

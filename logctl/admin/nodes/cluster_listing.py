@@ -223,7 +223,7 @@ class CapabilityItem(TypedDict):
     name: Annotated[str, "the name of the Kafka API"]
     key: int
     offered: Literal["yes", "partly", "no"]
-    purpose: Annotated[str, "the task that the API is needed for"]
+    purpose: Annotated[str, "what the Kafka API is used for"]
     since: Annotated[str, "the first Apache Kafka release with the API"]
     lowest: Annotated[int | None, "lowest API version supported by all brokers that offer the API"]
     highest: int | None

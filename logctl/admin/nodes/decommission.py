@@ -141,7 +141,7 @@ class Decommission(NamedTuple):
 
     def _sentence(self, wave: Wave) -> str:
         leaving = [move for move in wave if self.node_id in move.before]
-        further = f"{counted(len(wave) - len(leaving), 'partition')} on other brokers to keep topics even"
+        further = f"{counted(len(wave) - len(leaving), 'partition')} on other brokers to keep topics evenly spread"
         if not leaving:
             return f"reassign {further}"
         others = sorted({broker for move in leaving for broker in move.after})

@@ -46,10 +46,10 @@ LOSSES: Final = {
 }
 """By the new engine."""
 METRICS_WARNINGS: Final = {
-    "apache": "nodes stop serving logctl's metrics after the switch: if Prometheus scrapes the nodes, repeat "
-    "`logctl metrics setup` afterwards, or the alert LogctlNodeDown fires",
-    "logctl": "a node with metrics.listener serves metrics after the switch: repeat `logctl metrics setup` afterwards, "
-    "so that Prometheus scrapes the node",
+    "apache": "nodes stop serving logctl's metrics after the switch to Apache Kafka: if Prometheus scrapes the nodes, "
+    "repeat `logctl metrics setup` afterwards, or the alert LogctlNodeDown fires",
+    "logctl": "a node with metrics.listener serves metrics after the switch to logctl's engine: repeat "
+    "`logctl metrics setup` afterwards, so that Prometheus scrapes the node",
 }
 
 
