@@ -280,7 +280,7 @@ def test_a_broker_that_hangs_up_over_a_change_leaves_its_outcome_in_doubt() -> N
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         scripted.answer("IncrementalAlterConfigs", lambda request, version: None)
         arguments = {"kind": "broker", "name": "1", "changes": {"a": "2"}}
-        with pytest.raises(DeadlineExceeded, match="whether the change was applied is unknown"):
+        with pytest.raises(DeadlineExceeded, match="it is unknown whether the settings were changed"):
             change_settings(Cluster(client), arguments, Deadline(5), False)
 
 

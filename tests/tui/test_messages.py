@@ -165,7 +165,7 @@ def test_a_file_is_replaced_only_when_that_is_confirmed(node, tmp_path):
         dash.press("ctrl+u")
         dash.type(str(path))
         dash.press("enter")
-        dash.wait_for("this file exists; press enter again to replace it")
+        dash.wait_for("the export file exists; press enter again to replace it")
         assert path.read_text() == "kept"
         dash.press("enter")
         dash.wait_for("wrote 1 record to")

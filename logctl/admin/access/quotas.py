@@ -214,7 +214,7 @@ def list_quotas(cluster: Cluster, deadline: Deadline) -> list[Quota]:
     need(cluster, "DescribeClientQuotas", deadline)
     response = cluster.ask(DescribeClientQuotasRequest(components=[], strict=False), deadline)
     if response.error_code != errors.NONE:
-        raise refusal("quotas", response.error_code, response.error_message)
+        raise refusal("cannot list the quotas", response.error_code, response.error_message)
     found = [
         Quota(
             Subject(in_order((part.entity_type, part.entity_name) for part in entry.entity)),

@@ -54,7 +54,8 @@ def _ask(cluster: Cluster, request: Message, deadline: Deadline) -> Any:
     need(cluster, API[request.api_key].name, deadline)
     response = cluster.ask(request, deadline)
     if response.error_code:
-        raise refusal("delegation tokens", response.error_code, hint=_HINTS.get(response.error_code, ""))
+        hint = _HINTS.get(response.error_code, "")
+        raise refusal("cannot list the delegation tokens", response.error_code, hint=hint)
     return response
 
 

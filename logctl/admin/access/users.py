@@ -69,7 +69,7 @@ def list_users(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None
     wanted = None if names is None else [UserName(name) for name in dict.fromkeys(names)]
     response = cluster.ask(DescribeUserScramCredentialsRequest(users=wanted), deadline)
     if response.error_code != errors.NONE:
-        raise refusal("users", response.error_code, response.error_message)
+        raise refusal("cannot list the users", response.error_code, response.error_message)
     found = FoundUsers([], {})
     for result in sorted(response.results, key=lambda one: one.user):
         if result.error_code == errors.NONE:

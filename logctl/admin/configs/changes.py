@@ -370,7 +370,7 @@ def change_settings(
 def _in_doubt(error: LogctlError) -> LogctlError:
     """Why a broker could not be asked. Raises DeadlineExceeded when it may have acted all the same."""
     if isinstance(error, Lost | DeadlineExceeded):
-        raise DeadlineExceeded(f"{error.message}; whether the change was applied is unknown", error.hint)
+        raise DeadlineExceeded(f"{error.message}; it is unknown whether the settings were changed", error.hint)
     return error
 
 

@@ -43,7 +43,8 @@ class CancelMoves(NamedTuple):
         """Raises UsageError."""
         check_gates(self.allowed)
         if self.places is not None and not self.places:
-            raise UsageError("no partition was named", "name TOPIC or TOPIC:PARTITION, or --all")
+            hint = "name the partitions as TOPIC or TOPIC:PARTITION, or give --all"
+            raise UsageError("no partition was named", hint)
 
     def wants(self) -> Wants:
         looks = MOVES, CLAIMS, *(() if self.keeps_throttles else (UNCLAIMED,))

@@ -75,7 +75,7 @@ def under_way(
     request = ListPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=None if places is None else topics)
     response = cluster.ask(request, deadline)
     if response.error_code:
-        raise refusal("running reassignments", response.error_code, response.error_message)
+        raise refusal("cannot list the running reassignments", response.error_code, response.error_message)
     return {
         (topic.name, one.partition_index): RunningReassignment(
             frozenset(one.replicas), frozenset(one.adding_replicas), frozenset(one.removing_replicas)

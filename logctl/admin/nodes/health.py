@@ -248,7 +248,7 @@ def _with_moves(cluster: Cluster, view: ClusterView, deadline: Deadline) -> Clus
     timeout_ms = deadline.left_ms
     response = cluster.ask(ListPartitionReassignmentsRequest(timeout_ms=timeout_ms, topics=None), deadline)
     if response.error_code:
-        raise refusal("running reassignments", response.error_code, response.error_message)
+        raise refusal("cannot list the running reassignments", response.error_code, response.error_message)
     moves = {
         (topic.name, one.partition_index): ReassignmentProgress(
             tuple(one.adding_replicas), tuple(one.removing_replicas)

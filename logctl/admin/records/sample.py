@@ -113,7 +113,7 @@ def _round(
         trouble.update(dict.fromkeys(grouped[node], error))
     for node, response in gathered.answers.items():
         if response.error_code:
-            trouble.update(dict.fromkeys(grouped[node], refusal("reading", response.error_code)))
+            trouble.update(dict.fromkeys(grouped[node], refusal("cannot read records", response.error_code)))
         else:
             _take(cluster, response, pending, seen, trouble)
     return trouble
