@@ -57,7 +57,7 @@ def test_nothing_outlives_the_command_in_the_foreground(folder: Path, number: in
 def test_the_foreground_leaves_earlier_nodes_running_and_none_forgets_the_services(folder: Path) -> None:
     logctl("up", "--detach", "--port", 0, *PATIENT)
     with in_foreground("up", "--with", f"connect:{free_port()}") as process:
-        wait_until((folder / "services.txt").exists, "the start of the service", PATIENCE_S)
+        wait_for_states(connect="running")
         process.terminate()
         assert process.wait() == 0
     assert (states(), running_nodes(folder)) == ({}, [1])
