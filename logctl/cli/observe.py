@@ -19,7 +19,7 @@ from logctl.errors import UsageError
 if TYPE_CHECKING:
     from logctl.tui.recordings.observe import ClusterObserver
 
-_TOLD_EVERY_S: Final = 60.0
+_REPORT_EVERY_S: Final = 60.0
 _TURN_S: Final = 0.5
 
 
@@ -90,6 +90,6 @@ def _wait(observer: ClusterObserver, length_s: float | None) -> None:
             return
         if observer.answered.is_set() and (next_s is None or now_s >= next_s):
             note(observer.progress())
-            next_s = now_s + _TOLD_EVERY_S
+            next_s = now_s + _REPORT_EVERY_S
         observer.choose_items()
         time.sleep(_TURN_S)

@@ -170,7 +170,7 @@ class ChunkReader(Consumer):
         self._dispatch()
         if not self._flying:
             if self._leaderless:
-                self._worsen(leaderless(self._leaderless))
+                self._note_failure(leaderless(self._leaderless))
             else:
                 wait.pause(_LONGEST_WAIT_S)
             return

@@ -291,7 +291,7 @@ class Consumer:
             self._refresh_metadata()
             self._dispatch()
             if not self._flying and self._leaderless:
-                self._worsen(leaderless(self._leaderless))
+                self._note_failure(leaderless(self._leaderless))
             elif not self._flying:
                 Deadline(1.0).pause(_MAX_WAIT_MS / 1000)
             calls = [flight.call for flight in self._flying.values()]
@@ -401,10 +401,10 @@ class Consumer:
         try:
             response = self._cluster.client.finish(call, deadline)
         except Unreachable as error:
-            self._worsen(error)
+            self._note_failure(error)
             return []
         if response.error_code:
-            self._worsen(refusal("the broker refused the fetch request", response.error_code))
+            self._note_failure(refusal("the broker refused the fetch request", response.error_code))
             return []
         names = {topic_id: name for name, topic_id in self._cluster.topic_ids.items()}
         portions: list[_Portion] = []
@@ -446,7 +446,7 @@ class Consumer:
                 raise refused
             if code == errors.KAFKA_STORAGE_ERROR:
                 self._remote.refused(cursor.partition, cursor.offset)
-            self._worsen(refused)
+            self._note_failure(refused)
             return []
         self._trouble = None
         self._backoff = Backoff()
@@ -504,7 +504,7 @@ class Consumer:
 
     # -- errors --------------------------------------------------------------------------------------------------------
 
-    def _worsen(self, error: LogctlError) -> None:
+    def _note_failure(self, error: LogctlError) -> None:
         """Another failure without progress in between: look again, or give up when that has gone on for too long."""
         self._stale = True
         if self._trouble is None:
@@ -520,7 +520,7 @@ class Consumer:
         try:
             self._cluster.refresh(deadline.at_most(5.0), self.topics)
         except (Unreachable, DeadlineExceeded) as error:
-            self._worsen(error)
+            self._note_failure(error)
             return
         self._stale = False
 

@@ -362,10 +362,10 @@ class NodeComponents:
 
     def _take_dynamic_settings(self, image: Image) -> None:
         """Apply the dynamic configs of this broker and of all brokers."""
-        told = self.settings.unfit
+        unfit = self.settings.unfit
         self.settings.overlay(dynamic_settings.overlay_of(image, self.settings.node_id))
         for name, message in self.settings.unfit.items():
-            if name not in told:
+            if name not in unfit:
                 self._log_event("settings", f"Ignoring a setting stored in the cluster: {message}")
         self.replicas.configure(log_rules(self.settings))
         self.broker.cleaner.settings = cleaner_rules(self.settings)

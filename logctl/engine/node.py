@@ -502,10 +502,10 @@ def _remote_store(settings: Settings) -> ObjectStore | None:
 
 def _advertised(settings: Settings, bound: Sequence[ListenerAddress]) -> list[ListenerAddress]:
     """The advertised addresses, with the ports that listeners on port 0 got."""
-    told = settings.advertised
+    advertised = settings.advertised
     return [
         one._replace(host=one.host or socket.gethostname(), port=one.port or real.port)
-        for one, real in zip(told, bound, strict=True)
+        for one, real in zip(advertised, bound, strict=True)
     ]
 
 

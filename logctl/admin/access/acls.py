@@ -139,9 +139,9 @@ class Revoke(NamedTuple):
 def no_match(wanted: Filter, rules: Sequence[Rule]) -> str:
     """The message when no rule matches, with similar names."""
     sentence = "no ACL matches"
-    told = or_near(sentence, wanted.principals, {rule.principal for rule in rules})
-    if told != sentence:
-        return told
+    suggestion = or_near(sentence, wanted.principals, {rule.principal for rule in rules})
+    if suggestion != sentence:
+        return suggestion
     names = [name for _, name in wanted.resources if name is not None]
     return or_near(sentence, names, {rule.resource_name for rule in rules})
 
@@ -170,7 +170,7 @@ def revoking(rules: Sequence[Rule], cluster_id: str | None) -> Plan:
     changes = tuple(Change(_resource(rule), _state(rule), None) for rule in rules)
     arguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo("acl.grant", f"add {_count(rules)} again", arguments, _risk(rules, "deny"))
-    step = Step("acl.revoke", f"remove {_told(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
+    step = Step("acl.revoke", f"remove {_rules_text(rules)}", arguments, Risk.DISRUPTIVE, _resources(rules), undo)
     return Plan(f"remove {_count(rules)}", changes, (step,), (), (), cluster_id, _looks(rules))
 
 
@@ -178,7 +178,7 @@ def granting(rules: Sequence[Rule]) -> Step:
     """The step that adds these rules. A deny rule removes access, an allow rule does not."""
     arguments = {"rules": [rule._asdict() for rule in rules]}
     undo = Undo("acl.revoke", f"remove {_count(rules)} again", arguments, Risk.DISRUPTIVE)
-    return Step("acl.grant", f"add {_told(rules)}", arguments, _risk(rules, "deny"), _resources(rules), undo)
+    return Step("acl.grant", f"add {_rules_text(rules)}", arguments, _risk(rules, "deny"), _resources(rules), undo)
 
 
 def _risk(rules: Iterable[Rule], permission: str) -> Risk:
@@ -196,7 +196,7 @@ def _lockouts(missing: Iterable[Rule], present: Iterable[Rule]) -> Iterable[str]
         )
 
 
-def _told(rules: Sequence[Rule]) -> str:
+def _rules_text(rules: Sequence[Rule]) -> str:
     """'the ACL: ...' or '5 ACLs'; the preview lists each below."""
     return f"the ACL: {rules[0]}" if len(rules) == 1 else _count(rules)
 

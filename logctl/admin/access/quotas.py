@@ -61,7 +61,7 @@ class Subject(NamedTuple):
         return " ".join(f"{kind}={DEFAULT if name is None else _word(name)}" for kind, name in self.parts)
 
     @property
-    def told(self) -> str:
+    def phrase(self) -> str:
         """For sentences: 'user alice with client-id app', 'the default user'."""
         return " with ".join(f"the default {kind}" if name is None else f"{kind} {name}" for kind, name in self.parts)
 
@@ -262,7 +262,7 @@ class ChangeQuota(NamedTuple):
             check_key(key)
             if (key == "connection_creation_rate") != of_address:
                 raise UsageError(
-                    f"a {key} quota cannot be set for {self.subject.told}",
+                    f"a {key} quota cannot be set for {self.subject.phrase}",
                     "use connection_creation_rate with --ip, and all other limits with --user or --client",
                 )
 
@@ -279,7 +279,7 @@ class ChangeQuota(NamedTuple):
 
     def against(self, limits: Mapping[str, float], cluster_id: str | None) -> Plan:
         """The plan, given the limits there are now."""
-        title = f"change the quota of {self.subject.told}"
+        title = f"change the quota of {self.subject.phrase}"
         needed = {key: value for key, value in self.changes.items() if limits.get(key) != value}
         notes = tuple(self._already(key) for key in self.changes if key not in needed)
         if not needed:
@@ -302,18 +302,18 @@ class ChangeQuota(NamedTuple):
     def _already(self, key: str) -> str:
         value = self.changes[key]
         if value is None:
-            return f"{key} is not limited for {self.subject.told}"
-        return f"{key} is already {limit_text(key, value)} for {self.subject.told}"
+            return f"{key} is not limited for {self.subject.phrase}"
+        return f"{key} is already {limit_text(key, value)} for {self.subject.phrase}"
 
     def _step(self, before: Mapping[str, float | None], needed: Mapping[str, float | None]) -> Step:
         entity = self.subject.entity()
         undo = Undo(
             "quota.change",
-            f"restore the quota of {self.subject.told}: {_told(before)}",
+            f"restore the quota of {self.subject.phrase}: {_limits_text(before)}",
             {"entity": entity, "limits": dict(before)},
             _risk(before),
         )
-        sentence = f"{_told(needed)} for {self.subject.told}"
+        sentence = f"{_limits_text(needed)} for {self.subject.phrase}"
         arguments = {"entity": entity, "limits": dict(needed)}
         return Step("quota.change", sentence, arguments, _risk(needed), (self.subject.resource,), undo)
 
@@ -369,7 +369,7 @@ def _doubts(limits: Mapping[str, float | None]) -> Iterator[str]:
         yield small_rate_warning(key, value, "a client")
 
 
-def _told(limits: Mapping[str, float | None]) -> str:
+def _limits_text(limits: Mapping[str, float | None]) -> str:
     given = [f"set {key} to {_figure(key, value)}" for key, value in limits.items() if value is not None]
     dropped = [key for key, value in limits.items() if value is None]
     return " and ".join(given + ([f"remove {', '.join(dropped)}"] if dropped else []))
@@ -397,9 +397,9 @@ def change(
     outcomes: dict[Resource, LogctlError | None] = {}
     for result in response.entries:
         failed = result.error_code != errors.NONE
-        said = f"cannot change the quota of {subject.told}"
+        said = f"cannot change the quota of {subject.phrase}"
         outcomes[subject.resource] = refusal(said, result.error_code, result.error_message) if failed else None
-    unanswered = f"the cluster reported no result for the quota of {subject.told}: the change may not have been applied"
+    unanswered = f"the cluster reported no result for the quota of {subject.phrase}: the quota may be unchanged"
     return outcomes or {subject.resource: OperationFailed(unanswered)}
 
 

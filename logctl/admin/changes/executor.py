@@ -413,17 +413,17 @@ class _Run:
 
     def _pass_the_gates(self, step: Step, *, first: bool) -> Iterator[Event]:
         backoff = Backoff()
-        told = False
+        is_reported = False
         while sentences := self._findings(step):
             if self._halt is None and (first or self._deadline.expired):
-                told_why = f"{NOT_STARTED}: {step.sentence}, because {'; '.join(sentences)}"
+                refusal = f"{NOT_STARTED}: {step.sentence}, because {'; '.join(sentences)}"
                 hint = "resume with `logctl audit resume` when `logctl cluster health` no longer reports the problem"
-                self._halt = Declined(told_why, hint)
+                self._halt = Declined(refusal, hint)
             if self._halt is not None:
                 return
-            if not told:
+            if not is_reported:
                 yield GateClosed(step, sentences)
-                told = True
+                is_reported = True
             backoff.pause(self._deadline)
             self._refuse_when_cancelled()
 
@@ -568,8 +568,8 @@ class _Run:
 
 
 def _joined(kind: type[LogctlError], sentences: Sequence[str]) -> LogctlError:
-    told = "; ".join(dict.fromkeys(sentences))
-    return kind(told) if kind.__init__ is LogctlError.__init__ else OperationFailed(told)
+    message = "; ".join(dict.fromkeys(sentences))
+    return kind(message) if kind.__init__ is LogctlError.__init__ else OperationFailed(message)
 
 
 def _with_name(resource: Resource, error: LogctlError) -> str:

@@ -227,23 +227,23 @@ class Recording:
         self._write("begun", step=number)
 
     def outcome(self, number: int, outcomes: Outcomes) -> None:
-        told = [
-            {**resource._asdict(), "error": None if error is None else _told(error)}
+        entries = [
+            {**resource._asdict(), "error": None if error is None else _error_entry(error)}
             for resource, error in outcomes.items()
         ]
-        self._write("outcome", step=number, outcomes=told)
+        self._write("outcome", step=number, outcomes=entries)
 
     def lost(self, number: int, error: LogctlError) -> None:
-        self._write("lost", step=number, error=_told(error))
+        self._write("lost", step=number, error=_error_entry(error))
 
     def verified(self, seen: Mapping[Resource, State]) -> None:
-        told = [{**resource._asdict(), "seen": concealed(state)} for resource, state in seen.items()]
-        self._write("verified", resources=told)
+        entries = [{**resource._asdict(), "seen": concealed(state)} for resource, state in seen.items()]
+        self._write("verified", resources=entries)
 
     def ended(self, outcome: str, error: LogctlError | None) -> None:
         whole = False
         try:
-            self._write("ended", outcome=outcome, error=None if error is None else _told(error))
+            self._write("ended", outcome=outcome, error=None if error is None else _error_entry(error))
             whole = True
         finally:
             self._let_go(whole)
@@ -278,7 +278,7 @@ def _who() -> str:
     return f"{user}@{os.uname().nodename}" + (f" (sudo of {behind})" if behind and behind != user else "")
 
 
-def _told(error: LogctlError) -> dict[str, Any]:
+def _error_entry(error: LogctlError) -> dict[str, Any]:
     failures: Sequence[str] = getattr(error, "failures", ())
     return {"error": error.kafka_name, "message": error.message, **({"failures": list(failures)} if failures else {})}
 

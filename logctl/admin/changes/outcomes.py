@@ -124,8 +124,8 @@ def _described(event: Verified) -> str:
 def _offsets_and_limits(after: Mapping[str, Any]) -> list[str]:
     """A few of the many that a group's or a quota's change decides: ['orders-0=5', 'no producer_byte_rate']."""
     pairs = {**after.get("offsets", {}), **after.get("limits", {})}
-    told = [f"no {name}" if value is None else f"{name}={value}" for name, value in pairs.items()]
-    return told[:_FEW] + ([f"and {len(told) - _FEW} more"] if len(told) > _FEW else [])
+    texts = [f"no {name}" if value is None else f"{name}={value}" for name, value in pairs.items()]
+    return texts[:_FEW] + ([f"and {len(texts) - _FEW} more"] if len(texts) > _FEW else [])
 
 
 def progress_text(event: Progressed) -> str:

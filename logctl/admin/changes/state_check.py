@@ -135,13 +135,13 @@ def ended_sentence(resource: Resource) -> str:
 def stale(moved: Iterable[tuple[Change, State]], types: Types = MappingProxyType({})) -> StalePlan:
     """The refusal for changes that no longer stand as they were seen, with both sides of each difference."""
     sentences = [
-        f"{change.resource} has changed since the plan was made: {_told(change.before, seen, types)}"
+        f"{change.resource} has changed since the plan was made: {_difference_text(change.before, seen, types)}"
         for change, seen in moved
     ]
     return StalePlan("; ".join(sentences), "check the cluster's current state, and repeat the command")
 
 
-def _told(before: State, seen: State, types: Types) -> str:
+def _difference_text(before: State, seen: State, types: Types) -> str:
     if before is None:
         return "the resource did not exist at planning time, but exists now"
     if seen is None:

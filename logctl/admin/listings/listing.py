@@ -80,9 +80,9 @@ class View(NamedTuple):
             **self.extra,
             self.noun: list(self.items),
             "complete": not self.errors,
-            "errors": [_told(name, error) for name, error in self.errors.items()],
+            "errors": [_error_entry(name, error) for name, error in self.errors.items()],
         }
 
 
-def _told(name: str, error: LogctlError) -> dict[str, str]:
+def _error_entry(name: str, error: LogctlError) -> dict[str, str]:
     return {"name": name, "error": error.kafka_name, "message": error.message, "hint": error.hint}

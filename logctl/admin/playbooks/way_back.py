@@ -131,5 +131,5 @@ def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBa
                 plans.leave(plan)
                 yield PlannedStep(key, title, STAYS, (error.message,))
                 continue
-            told = tuple(step.sentence for step in back.steps) or back.notes
-            yield PlannedStep(key, title, CHANGES if back.steps else NOTHING, told, back, back.risk)
+            sentences = tuple(step.sentence for step in back.steps) or back.notes
+            yield PlannedStep(key, title, CHANGES if back.steps else NOTHING, sentences, back, back.risk)

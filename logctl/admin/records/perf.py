@@ -80,7 +80,7 @@ class PerfResult(NamedTuple):
 
 
 Clock = Callable[[], float]
-Told = Callable[[PerfResult], None]
+ReportProgress = Callable[[PerfResult], None]
 
 
 class _Timed:
@@ -126,11 +126,11 @@ def produce_load(
     load: Load,
     clock: Clock,
     stopped: Callable[[], bool],
-    told: Told,
+    report: ReportProgress,
     transactions: TransactionCycle | None = None,
 ) -> PerfResult:
     """Write the load with the producer that `make` opens, and wait for its acknowledgements. `stopped` ends it early;
-    `told` is called with the progress from time to time. Raises what halts production."""
+    `report` is called with the progress from time to time. Raises what halts production."""
     timed = _Timed(clock)
     producer = make(timed.done)
     values = _values(load.size_bytes)
@@ -144,7 +144,7 @@ def produce_load(
     while load.records is None or number < load.records:
         if number % _LOOK_EVERY == 0 or load.rate is not None:
             now_s = clock()
-            told(so_far())
+            report(so_far())
             if stopped() or (load.duration_s is not None and now_s - began_s >= load.duration_s):
                 break
         if load.rate is not None and not _due(producer, number, load.rate, began_s, clock):
@@ -179,7 +179,7 @@ def _values(size_bytes: int) -> list[bytes]:
 
 
 def consume_load(
-    consumer: Consumer, duration_s: float | None, clock: Clock, stopped: Callable[[], bool], told: Told
+    consumer: Consumer, duration_s: float | None, clock: Clock, stopped: Callable[[], bool], report: ReportProgress
 ) -> PerfResult:
     """Read what the consumer was opened for, and drop it."""
     began_s = clock()
@@ -192,7 +192,7 @@ def consume_load(
             size_bytes += sum(len(one.key or b"") + len(one.value or b"") for one in event.records)
             elapsed_s = max(1e-9, clock() - began_s)
             first_ms = elapsed_s * 1000 if first_ms is None else first_ms
-            told(PerfResult(records, size_bytes, elapsed_s, None, first_ms))
+            report(PerfResult(records, size_bytes, elapsed_s, None, first_ms))
         if stopped() or (duration_s is not None and clock() - began_s >= duration_s):
             break
     return PerfResult(records, size_bytes, elapsed_s, None, first_ms)

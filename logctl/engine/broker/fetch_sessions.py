@@ -68,17 +68,17 @@ class CachedPartition(Watcher):
     def key(self) -> Key:
         return (self.name if self.topic_id == ZERO_UUID else self.topic_id), self.asked.partition
 
-    def note(self, told: PartitionData) -> bool:
+    def note(self, data: PartitionData) -> bool:
         """Whether a response must have this, remembering that it does.
 
         An error comes without marks (-1), so that whatever follows it is news.
         """
-        news = bool(told.records) or told.error_code != 0 or told.diverging_epoch.epoch >= 0
-        news = news or told.preferred_read_replica >= 0
-        if told.high_watermark != self.high_watermark or told.log_start_offset != self.log_start_offset:
+        news = bool(data.records) or data.error_code != 0 or data.diverging_epoch.epoch >= 0
+        news = news or data.preferred_read_replica >= 0
+        if data.high_watermark != self.high_watermark or data.log_start_offset != self.log_start_offset:
             news = True
-        self.high_watermark = told.high_watermark
-        self.log_start_offset = told.log_start_offset
+        self.high_watermark = data.high_watermark
+        self.log_start_offset = data.log_start_offset
         return news
 
 
@@ -236,8 +236,8 @@ class FullFetchContext(SessionlessFetchContext):
         self.session = session if session.follower != _CLIENT else None
 
     def reply(self, results: list[Read], now_ms: int) -> tuple[int, list[Read]]:
-        for wanted, told in results:
-            wanted.note(told)
+        for wanted, data in results:
+            wanted.note(data)
         return self._sessions.register(self._session, now_ms), results
 
 
@@ -260,10 +260,10 @@ class IncrementalFetchContext(SessionlessFetchContext):
                 errors.INVALID_FETCH_SESSION_EPOCH, "A newer request used the fetch session while this fetch waited"
             )
         news = []
-        for wanted, told in results:
-            if wanted.note(told):
-                news.append((wanted, told))
-            if told.records:
+        for wanted, data in results:
+            if wanted.note(data):
+                news.append((wanted, data))
+            if data.records:
                 self._to_the_end(wanted)
         return self._session.session_id, news
 

@@ -111,7 +111,7 @@ def _moved(
     return moved._replace(isr=tuple(one for one in moved.isr if one != broker_id))
 
 
-def told_directories(
+def reported_directories(
     terms: ElectionRules, broker: BrokerRegistration, offline: Iterable[bytes], cordoned: Iterable[bytes] | None
 ) -> list[Any]:
     """What a heartbeat has to say about its broker's directories, as records.

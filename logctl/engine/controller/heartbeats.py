@@ -27,7 +27,7 @@ from typing import Any, Final
 
 from logctl.engine.controller.brokers import fence_broker
 from logctl.engine.controller.decision import Controller, Decision
-from logctl.engine.controller.directories import all_failed, told_directories
+from logctl.engine.controller.directories import all_failed, reported_directories
 from logctl.engine.controller.election_rules import ElectionRules
 from logctl.engine.controller.image import BrokerRegistration, Image
 from logctl.engine.controller.partition_change_builder import leaders_for_leaderless, without
@@ -57,7 +57,7 @@ def heartbeat(controller: Controller, request: BrokerHeartbeatRequest) -> Decisi
         )
     caught_up = request.current_metadata_offset >= broker.epoch
     terms = ElectionRules(controller)
-    records = told_directories(terms, broker, request.offline_log_dirs, request.cordoned_log_dirs)
+    records = reported_directories(terms, broker, request.offline_log_dirs, request.cordoned_log_dirs)
     if records:
         controller = controller._replace(image=apply(controller.image, records))
     moves = _wanted_changes(controller, broker, request, caught_up)

@@ -70,10 +70,10 @@ class _Rewritten(NamedTuple):
     answer: AfterFlush | AfterAppend
 
     def instead(self, answer: bytes, lost: Lost) -> bytes | None:
-        told = self.answer.without(lost) if isinstance(self.answer, AfterAppend) else self.answer.failure()
-        if told is None or not answer:
-            return None if told is None else answer
-        return b"".join(answer_parts(self.request, told))
+        response = self.answer.without(lost) if isinstance(self.answer, AfterAppend) else self.answer.failure()
+        if response is None or not answer:
+            return None if response is None else answer
+        return b"".join(answer_parts(self.request, response))
 
 
 class Connection:

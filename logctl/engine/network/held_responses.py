@@ -53,9 +53,9 @@ def correct_lost(parts: list[Any], doubts: list[Doubt | None], lost: Lost) -> bo
     """Replace the answers whose appends are lost; False when one of them must close the connection instead."""
     for index, doubt in enumerate(doubts):
         if doubt is not None:
-            told = doubt.instead(parts[index], lost)
-            if told is None:
+            replacement = doubt.instead(parts[index], lost)
+            if replacement is None:
                 return False
-            if told != parts[index]:
-                parts[index], doubts[index] = told, _AlsoLost(doubt, lost)
+            if replacement != parts[index]:
+                parts[index], doubts[index] = replacement, _AlsoLost(doubt, lost)
     return True

@@ -92,6 +92,6 @@ def _command(process: Path) -> str:
     words = (process / "cmdline").read_bytes().decode("utf-8", "replace").rstrip("\0").split("\0")
     name = os.path.basename(words[0])
     if re.fullmatch(r"python[\d.]*|java", name):
-        told = next((os.path.basename(word) for word in words[1:] if not word.startswith("-")), "")
-        name = f"{name} {told}".strip()
+        argument = next((os.path.basename(word) for word in words[1:] if not word.startswith("-")), "")
+        name = f"{name} {argument}".strip()
     return name[:60]

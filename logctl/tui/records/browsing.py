@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
 Pages = Callable[[TopicScan], Iterator[RecordPage]]
 
-_TOLD_EVERY_S: Final = 0.1
+_REPORT_EVERY_S: Final = 0.1
 _RECREATED: Final = "the topic was deleted and created again"
 _REPLACED: Final = "the records at some offsets have been replaced since they were shown"
 
@@ -280,14 +280,14 @@ class TopicBrowsing:
         return TopicScan(cluster, self.topic, session.deadline, self.partition, self.masked, operation.keep, topic_id)
 
     def _show(self, operation: _Operation, pages: Iterator[RecordPage]) -> None:
-        told_s, last = 0.0, None
+        reported_s, last = 0.0, None
         for last in pages:
             operation.check()
             if self.is_following:  # the next page may be long in coming, so each one is shown
-                time.sleep(max(0.0, told_s + _TOLD_EVERY_S - time.monotonic()))
-            if time.monotonic() - told_s >= _TOLD_EVERY_S:
+                time.sleep(max(0.0, reported_s + _REPORT_EVERY_S - time.monotonic()))
+            if time.monotonic() - reported_s >= _REPORT_EVERY_S:
                 self._take(last, operation.check)
-                told_s = time.monotonic()
+                reported_s = time.monotonic()
                 self.changed()
         operation.check()
         if last is not None:

@@ -136,7 +136,7 @@ class ConsumerGroupMember:
         )
 
     def with_description(self, value: ConsumerGroupMemberMetadataValue) -> ConsumerGroupMember:
-        told = value.classic_member_metadata
+        classic = value.classic_member_metadata
         return replace(
             self,
             instance_id=value.instance_id,
@@ -148,10 +148,10 @@ class ConsumerGroupMember:
             rebalance_timeout_ms=value.rebalance_timeout_ms,
             server_assignor=value.server_assignor,
             classic=None
-            if told is None
+            if classic is None
             else ClassicSide(
-                told.session_timeout_ms,
-                tuple((protocol.name, bytes(protocol.metadata)) for protocol in told.supported_protocols),
+                classic.session_timeout_ms,
+                tuple((protocol.name, bytes(protocol.metadata)) for protocol in classic.supported_protocols),
             ),
         )
 

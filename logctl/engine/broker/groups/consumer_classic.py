@@ -61,7 +61,7 @@ class ClassicMembers:
         self._heartbeats.check_room(group, member_id)
         if not group.supports_classic(request.protocol_type, [protocol.name for protocol in request.protocols]):
             raise WireError(errors.INCONSISTENT_GROUP_PROTOCOL)
-        told = _subscription(request)
+        subscribed = _subscription(request)
         is_unnamed = not request.member_id and request.group_instance_id is None
         if is_unnamed and caller.version >= FIRST_VERSION_WITH_MEMBER_ID_FIRST:
             result.answer(reply, join_failure(errors.MEMBER_ID_REQUIRED, member_id))
@@ -69,12 +69,12 @@ class ClassicMembers:
         existing = group.static_member(request.group_instance_id)
         downgrades = existing is not None and self._migration.may_become_classic(group, existing)
         before = self._identify(result, group, request, member_id)
-        after = self._response(before, caller, request, told)
+        after = self._response(before, caller, request, subscribed)
         changed = self._heartbeats.describe(result, group, caller, before, after, {})
         if not downgrades:
             self._division.divide(result, group)
         if not (downgrades and changed):
-            after = self._heartbeats.reconcile(result, group, after.member_id, changed, self._owned(told))
+            after = self._heartbeats.reconcile(result, group, after.member_id, changed, self._owned(subscribed))
         if downgrades:
             self._migration.downgrade(result, group, [], rebalance=changed)
         else:
@@ -101,26 +101,26 @@ class ClassicMembers:
         member: ConsumerGroupMember,
         caller: RequestContext,
         request: JoinGroupRequest,
-        told: ConsumerProtocolSubscription,
+        subscribed: ConsumerProtocolSubscription,
     ) -> ConsumerGroupMember:
         timeout_ms = request.rebalance_timeout_ms
         return replace(
             member,
             instance_id=request.group_instance_id or member.instance_id,
-            rack_id=told.rack_id or member.rack_id,
+            rack_id=subscribed.rack_id or member.rack_id,
             client_id=caller.client_id,
             client_host=caller.host,
-            topics=tuple(sorted(set(told.topics))),
+            topics=tuple(sorted(set(subscribed.topics))),
             regex="",
             rebalance_timeout_ms=request.session_timeout_ms if timeout_ms < 0 else timeout_ms,
             classic=ClassicSide(request.session_timeout_ms, protocols_of(request)),
         )
 
-    def _owned(self, told: ConsumerProtocolSubscription) -> Owned:
+    def _owned(self, subscribed: ConsumerProtocolSubscription) -> Owned:
         topics = self._context.image.topics
         return [
             (topics[entry.topic].topic_id, entry.partitions)
-            for entry in told.owned_partitions
+            for entry in subscribed.owned_partitions
             if entry.topic in topics
         ]
 

@@ -81,16 +81,16 @@ class Migration:
 
     def _member_of(self, classic: ClassicGroup, former: ClassicMember) -> ConsumerGroupMember:
         metadata = former.metadata(classic.protocol_name) or former.protocols[0][1]
-        told = subscription.read_subscription(metadata)
+        subscribed = subscription.read_subscription(metadata)
         return ConsumerGroupMember(
             former.member_id,
             epoch=classic.generation,
             previous_epoch=classic.generation,
             instance_id=former.instance_id,
-            rack_id=told.rack_id,
+            rack_id=subscribed.rack_id,
             client_id=former.client_id,
             client_host=former.client_host,
-            topics=tuple(sorted(set(told.topics))),
+            topics=tuple(sorted(set(subscribed.topics))),
             rebalance_timeout_ms=former.rebalance_timeout_ms,
             assigned=self._assigned(classic, former),
             classic=ClassicSide(former.session_timeout_ms, former.protocols),

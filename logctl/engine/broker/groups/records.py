@@ -48,13 +48,13 @@ def encode(entry: RecordToAppend, timestamp: int) -> NewRecord:
 def _offset_record(key: Any, value: OffsetCommitValue, timestamp: int) -> NewRecord:
     """By hand what the general way writes, because there is one for every commit."""
     metadata = value.metadata.encode()
-    told = value.topic_id != ZERO_UUID
+    has_topic_id = value.topic_id != ZERO_UUID
     data = (
         _OFFSET_AND_EPOCH.pack(4, value.offset, value.leader_epoch),
         uvarint_bytes(len(metadata) + 1),
         metadata,
         _TIME.pack(value.commit_timestamp),
-        _WITH_TOPIC_ID + value.topic_id if told else _WITHOUT,
+        _WITH_TOPIC_ID + value.topic_id if has_topic_id else _WITHOUT,
     )
     return NewRecord(_offset_key(key.group, key.topic, key.partition), b"".join(data), (), timestamp)
 

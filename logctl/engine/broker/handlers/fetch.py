@@ -186,17 +186,17 @@ class Fetching:
         self._urgent = self.awaits_remote = False
         for wanted in self._context.wanted:
             try:
-                told = self._read(wanted)
+                result = self._read(wanted)
             except _StoreIsAway:  # answered at the deadline, or clients would ask again without a pause
                 self._results.append((wanted, _error(wanted.asked.partition, errors.KAFKA_STORAGE_ERROR)))
                 continue
             except WireError as error:
-                told = self._failed(wanted, error)
+                result = self._failed(wanted, error)
             except DiskFault as fault:
-                told = self._failed(wanted, WireError(errors.KAFKA_STORAGE_ERROR, fault.message))
-            if told.error_code or told.diverging_epoch.epoch >= 0:
+                result = self._failed(wanted, WireError(errors.KAFKA_STORAGE_ERROR, fault.message))
+            if result.error_code or result.diverging_epoch.epoch >= 0:
                 self._urgent = True
-            self._results.append((wanted, told))
+            self._results.append((wanted, result))
         self._now_ms = None
 
     def answer(self, now_ms: int) -> FetchResponse:
@@ -212,11 +212,11 @@ class Fetching:
         if self._throttled_bytes:
             self.broker.throttles.leader.record(self._throttled_bytes, now_ms)
         topics: dict[str | bytes, FetchableTopicResponse] = {}
-        for wanted, told in results:
+        for wanted, result in results:
             key = wanted.key[0]
             if key not in topics:
                 topics[key] = FetchableTopicResponse(wanted.name, wanted.topic_id, [])
-            topics[key].partitions.append(told)
+            topics[key].partitions.append(result)
         response = FetchResponse(session_id=session_id, responses=list(topics.values()))
         if self._urgent and self.request.version >= _LEADER_TOLD_FROM:
             response.node_endpoints = self._endpoints(results)
@@ -268,10 +268,10 @@ class Fetching:
                 raise
             return self._read_remote(asked, replica, stable, committed)
         if found is None:
-            told = _partition_data(replica, asked.partition, stable, [] if committed else None, None)
+            result = _partition_data(replica, asked.partition, stable, [] if committed else None, None)
             if nearer is not None:
-                told.preferred_read_replica, self._urgent = nearer, True
-            return told
+                result.preferred_read_replica, self._urgent = nearer, True
+            return result
         aborted = _aborted(replica, asked.fetch_offset, up_to, found.length) if committed else None
         self._bytes += found.length
         return _partition_data(replica, asked.partition, stable, aborted, found)
@@ -311,11 +311,11 @@ class Fetching:
             self._urgent = True
         stable = replica.last_stable_offset
         if found is None or self._is_held_back(replica, found.length):
-            told = _partition_data(replica, asked.partition, stable, None, None)
+            result = _partition_data(replica, asked.partition, stable, None, None)
             session = self._context.session
-            if session is not None and asked.fetch_offset >= up_to and self._knows(wanted, told, replica):
+            if session is not None and asked.fetch_offset >= up_to and self._knows(wanted, result, replica):
                 session.rest(wanted)
-            return told
+            return result
         self._bytes += found.length
         self._full += 1
         return _partition_data(replica, asked.partition, stable, None, found)
@@ -341,7 +341,7 @@ class Fetching:
         assert replica.outline is not None
         start_offset, end_offset, _ = replica.outline
         self._note_progress(replica, wanted.asked)
-        told = PartitionData(
+        result = PartitionData(
             wanted.asked.partition,
             high_watermark=end_offset,
             last_stable_offset=end_offset,
@@ -349,16 +349,16 @@ class Fetching:
             aborted_transactions=None,
             records=b"",
         )
-        if self._knows(wanted, told, replica) and self._context.session is not None:
+        if self._knows(wanted, result, replica) and self._context.session is not None:
             self._context.session.rest(wanted)
-        return told
+        return result
 
-    def _knows(self, wanted: CachedPartition, told: PartitionData, replica: Replica) -> bool:
+    def _knows(self, wanted: CachedPartition, result: PartitionData, replica: Replica) -> bool:
         """Whether an in-sync follower has all this already."""
         followers = replica.followers
         return (
-            told.high_watermark == wanted.high_watermark
-            and told.log_start_offset == wanted.log_start_offset
+            result.high_watermark == wanted.high_watermark
+            and result.log_start_offset == wanted.log_start_offset
             and followers is not None
             and followers.proposed is None
             and self.follower in followers.isr
@@ -388,23 +388,23 @@ class Fetching:
         return replica_of(broker, name, wanted.asked.partition)
 
     def _failed(self, wanted: CachedPartition, error: WireError) -> PartitionData:
-        told = _error(wanted.asked.partition, error.code)
+        result = _error(wanted.asked.partition, error.code)
         if self.follower != _NOT_A_REPLICA and error.code in _BELOW_THE_LOCAL_LOG:
-            told.log_start_offset = self._find(wanted).log.start_offset
+            result.log_start_offset = self._find(wanted).log.start_offset
         if self.request.version >= _LEADER_TOLD_FROM and error.code in _LEADER_MOVED:
             name = topic_name(self.broker.metadata.image, wanted.name, wanted.topic_id)
             leader = leader_of(self.broker, self.request, name, wanted.asked.partition)
             if leader is not None:
-                told.current_leader = LeaderIdAndEpoch(leader.node_id, leader.epoch)
-        return told
+                result.current_leader = LeaderIdAndEpoch(leader.node_id, leader.epoch)
+        return result
 
     def _endpoints(self, results: list[Read]) -> list[NodeEndpoint]:
         """The addresses of the leaders that the answers name."""
         named: dict[int, NodeEndpoint] = {}
-        for wanted, told in results:
-            if told.current_leader.leader_id >= 0:
+        for wanted, result in results:
+            if result.current_leader.leader_id >= 0:
                 name = topic_name(self.broker.metadata.image, wanted.name, wanted.topic_id)
-                leader = leader_of(self.broker, self.request, name, told.partition_index)
+                leader = leader_of(self.broker, self.request, name, result.partition_index)
                 if leader is not None and leader.host:
                     named[leader.node_id] = NodeEndpoint(leader.node_id, leader.host, leader.port, leader.rack)
         return list(named.values())

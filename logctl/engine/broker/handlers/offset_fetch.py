@@ -79,7 +79,7 @@ def _group(
     except WireError as error:
         return _refused_group(asked, error.code)
     if asked.topics is None:
-        answer.topics = [topic for topic in answer.topics if _may_be_told(broker, request, topic)]
+        answer.topics = [topic for topic in answer.topics if _may_describe(broker, request, topic)]
     answer.topics += failed
     return answer
 
@@ -103,7 +103,7 @@ def _known(
     return known
 
 
-def _may_be_told(broker: Broker, request: Request[Any], topic: OffsetFetchResponseTopics) -> bool:
+def _may_describe(broker: Broker, request: Request[Any], topic: OffsetFetchResponseTopics) -> bool:
     has_id = topic.topic_id != ZERO_UUID or request.version < FIRST_VERSION_WITH_TOPIC_IDS
     return has_id and broker.shows(request, AclResource.TOPIC, topic.name)
 

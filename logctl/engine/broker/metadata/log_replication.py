@@ -156,7 +156,7 @@ class MetadataFetcher:
         self._voters = voters
         self._log = view.log
         self._raft = raft
-        self._told: tuple[int, int, int] | None = None
+        self._last_reply: tuple[int, int, int] | None = None
 
     def question(self) -> MetadataFetchRequest | None:
         """The next fetch: to the leader, or from an observer that does not know it to any voter. None when this node
@@ -179,7 +179,7 @@ class MetadataFetcher:
         if reply.parting is not None:
             self._cut(reply.parting, committed, now_ms)
         elif reply.records:
-            self._told = (source, reply.epoch, reply.high_watermark)
+            self._last_reply = (source, reply.epoch, reply.high_watermark)
             first = self._log.end_offset
             self._log.stage(memoryview(bytearray(reply.records)), reply.epoch, now_ms, REPLICATION)
             self._log.write()
@@ -191,9 +191,9 @@ class MetadataFetcher:
 
     def flushed(self, now_ms: int) -> None:
         """What was written is on disk: now it counts as fetched."""
-        told, self._told = self._told, None
-        if told is not None and told[1] == self._raft.epoch:
-            self._raft.fetched(told[0], told[2], now_ms)
+        last_reply, self._last_reply = self._last_reply, None
+        if last_reply is not None and last_reply[1] == self._raft.epoch:
+            self._raft.fetched(last_reply[0], last_reply[2], now_ms)
 
     def _cut(self, parting: DivergingEpoch, committed: int, now_ms: int) -> None:
         own_end = self._log.end_offset_for_epoch(parting.epoch)[1]

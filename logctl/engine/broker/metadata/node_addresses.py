@@ -58,7 +58,7 @@ class Addresses:
         self._fixed = dict(fixed or {})
         self._seeds = tuple(seeds)
         self._inter_broker = inter_broker
-        self._told: dict[int, VoterEndpoint] = {}
+        self._announced: dict[int, VoterEndpoint] = {}
         self.candidate: VoterEndpoint | None = None
         """The address of CANDIDATE: a node that is to become a voter, and must prove its identity first."""
 
@@ -79,7 +79,7 @@ class Addresses:
         voter = metadata.voters.voters.get(node_id)
         if voter is not None and voter.addresses:
             return self._choose(voter.addresses)
-        return self._fixed.get(node_id) or self._told.get(node_id) or self._registered(node_id)
+        return self._fixed.get(node_id) or self._announced.get(node_id) or self._registered(node_id)
 
     def _choose(self, addresses: Sequence[VoterEndpoint]) -> VoterEndpoint:
         """By the listener that this node has too, if there is one."""
@@ -117,10 +117,10 @@ class Addresses:
     def learn(self, node_id: int, host: str, port: int) -> None:
         """Another node says where this one is."""
         if host and port and node_id >= 0:
-            self._told[node_id] = VoterEndpoint("", host, port)
+            self._announced[node_id] = VoterEndpoint("", host, port)
 
     def to_ask(self) -> list[int]:
         """Nodes that may know the leader: the bootstrap servers, and present and former voters."""
         seeds = [_FIRST_SEED - place for place in range(len(self._seeds))]
-        known = {*self._metadata.voters.voters.ids, *self._fixed, *self._told} - {self._metadata.raft.node_id}
+        known = {*self._metadata.voters.voters.ids, *self._fixed, *self._announced} - {self._metadata.raft.node_id}
         return seeds + sorted(known)

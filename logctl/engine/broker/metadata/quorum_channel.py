@@ -206,17 +206,17 @@ class QuorumChannel:
         if response is None or response.error_code or not response.topics:
             self._note_refusal(envelope.target, NO_NODE if response is None else response.error_code)
             return
-        told = response.topics[0].partitions[0]
+        partition = response.topics[0].partitions[0]
         self._learn(response)
-        self._note_refusal(envelope.target, told.error_code)
-        if told.error_code in _NOT_UNDERSTOOD:
+        self._note_refusal(envelope.target, partition.error_code)
+        if partition.error_code in _NOT_UNDERSTOOD:
             return
         answer: Any
         match envelope.message:
             case Vote(pre_vote=pre_vote):
-                answer = VoteAnswer(told.leader_epoch, told.leader_id, told.vote_granted, pre_vote)
+                answer = VoteAnswer(partition.leader_epoch, partition.leader_id, partition.vote_granted, pre_vote)
             case BeginEpoch():
-                answer = BeginEpochAnswer(told.leader_epoch, told.leader_id)
+                answer = BeginEpochAnswer(partition.leader_epoch, partition.leader_id)
             case _:
                 return
         self._metadata.deliver(Envelope(envelope.target, envelope.source, answer))

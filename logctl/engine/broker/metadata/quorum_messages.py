@@ -1,7 +1,7 @@
 """The messages of the metadata quorum, made and read: Vote, BeginQuorumEpoch, EndQuorumEpoch, Fetch, FetchSnapshot.
 
-Every one of them is about the one partition of `__cluster_metadata`. `told` is (leader, epoch) as the sender knows it,
-`at` where that leader is reached.
+Each message is about the one partition of `__cluster_metadata`. `leadership` is (leader, epoch) as known to the sender,
+`at` is that leader's endpoint.
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ _FETCH_BYTES: Final = 8 << 20
 
 
 def vote_response(
-    code: int, told: tuple[int, int] | None = None, granted: bool = False, at: VoterEndpoint | None = None
+    code: int, leadership: tuple[int, int] | None = None, granted: bool = False, at: VoterEndpoint | None = None
 ) -> Message:
-    """Without `told` the code is about the whole request."""
+    """Without `leadership` the code is about the whole request."""
     from logctl.wire.messages.vote import (
         NodeEndpoint,
         VoteResponse,
@@ -32,15 +32,15 @@ def vote_response(
         VoteResponseTopicData,
     )
 
-    if told is None:
+    if leadership is None:
         return VoteResponse(error_code=code)
-    partition = VoteResponsePartitionData(0, code, *told, granted)
-    endpoints = [NodeEndpoint(told[0], at.host, at.port)] if at is not None else []
+    partition = VoteResponsePartitionData(0, code, *leadership, granted)
+    endpoints = [NodeEndpoint(leadership[0], at.host, at.port)] if at is not None else []
     return VoteResponse(topics=[VoteResponseTopicData(TOPIC, [partition])], node_endpoints=endpoints)
 
 
-def begin_response(code: int, told: tuple[int, int] | None = None, at: VoterEndpoint | None = None) -> Message:
-    """Without `told` the code is about the whole request."""
+def begin_response(code: int, leadership: tuple[int, int] | None = None, at: VoterEndpoint | None = None) -> Message:
+    """Without `leadership` the code is about the whole request."""
     from logctl.wire.messages.begin_quorum_epoch import (
         BeginQuorumEpochResponse,
         BeginQuorumEpochResponsePartitionData,
@@ -48,16 +48,16 @@ def begin_response(code: int, told: tuple[int, int] | None = None, at: VoterEndp
         NodeEndpoint,
     )
 
-    if told is None:
+    if leadership is None:
         return BeginQuorumEpochResponse(error_code=code)
-    partition = BeginQuorumEpochResponsePartitionData(0, code, *told)
-    endpoints = [NodeEndpoint(told[0], at.host, at.port)] if at is not None else []
+    partition = BeginQuorumEpochResponsePartitionData(0, code, *leadership)
+    endpoints = [NodeEndpoint(leadership[0], at.host, at.port)] if at is not None else []
     topics = [BeginQuorumEpochResponseTopicData(TOPIC, [partition])]
     return BeginQuorumEpochResponse(topics=topics, node_endpoints=endpoints)
 
 
-def end_response(code: int, told: tuple[int, int] | None = None, at: VoterEndpoint | None = None) -> Message:
-    """Without `told` the code is about the whole request."""
+def end_response(code: int, leadership: tuple[int, int] | None = None, at: VoterEndpoint | None = None) -> Message:
+    """Without `leadership` the code is about the whole request."""
     from logctl.wire.messages.end_quorum_epoch import (
         EndQuorumEpochResponse,
         EndQuorumEpochResponsePartitionData,
@@ -65,10 +65,10 @@ def end_response(code: int, told: tuple[int, int] | None = None, at: VoterEndpoi
         NodeEndpoint,
     )
 
-    if told is None:
+    if leadership is None:
         return EndQuorumEpochResponse(error_code=code)
-    partition = EndQuorumEpochResponsePartitionData(0, code, *told)
-    endpoints = [NodeEndpoint(told[0], at.host, at.port)] if at is not None else []
+    partition = EndQuorumEpochResponsePartitionData(0, code, *leadership)
+    endpoints = [NodeEndpoint(leadership[0], at.host, at.port)] if at is not None else []
     topics = [EndQuorumEpochResponseTopicData(TOPIC, [partition])]
     return EndQuorumEpochResponse(topics=topics, node_endpoints=endpoints)
 
@@ -135,13 +135,13 @@ def begin_request(
         LeaderEndpoint,
     )
 
-    told = BeginQuorumEpochRequestPartitionData(
+    partition = BeginQuorumEpochRequestPartitionData(
         partition_index=0, voter_directory_id=target_directory, leader_id=source, leader_epoch=epoch
     )
     return BeginQuorumEpochRequest(
         cluster_id=cluster_id,
         voter_id=target,
-        topics=[BeginQuorumEpochRequestTopicData(TOPIC, [told])],
+        topics=[BeginQuorumEpochRequestTopicData(TOPIC, [partition])],
         leader_endpoints=[LeaderEndpoint(*one) for one in own],
     )
 
@@ -162,7 +162,7 @@ def end_request(
         ReplicaInfo,
     )
 
-    told = EndQuorumEpochRequestPartitionData(
+    partition = EndQuorumEpochRequestPartitionData(
         partition_index=0,
         leader_id=source,
         leader_epoch=epoch,
@@ -171,7 +171,7 @@ def end_request(
     )
     return EndQuorumEpochRequest(
         cluster_id=cluster_id,
-        topics=[EndQuorumEpochRequestTopicData(TOPIC, [told])],
+        topics=[EndQuorumEpochRequestTopicData(TOPIC, [partition])],
         leader_endpoints=[LeaderEndpoint(*one) for one in own],
     )
 
@@ -211,7 +211,7 @@ def fetch_response(reply: MetadataFetchResponse, at: VoterEndpoint | None = None
 
     if reply.error == errors.INCONSISTENT_CLUSTER_ID:
         return FetchResponse(error_code=reply.error)
-    told = PartitionData(
+    partition = PartitionData(
         partition_index=0,
         error_code=reply.error,
         high_watermark=reply.high_watermark,
@@ -224,7 +224,7 @@ def fetch_response(reply: MetadataFetchResponse, at: VoterEndpoint | None = None
     )
     endpoints = [NodeEndpoint(reply.leader_id, at.host, at.port)] if reply.error and at is not None else []
     return FetchResponse(
-        responses=[FetchableTopicResponse(TOPIC, TOPIC_ID, [told])], node_endpoints=endpoints
+        responses=[FetchableTopicResponse(TOPIC, TOPIC_ID, [partition])], node_endpoints=endpoints
     )
 
 
@@ -232,18 +232,18 @@ def reply_in(response: Any) -> MetadataFetchResponse | None:
     """What a FetchResponse says about the metadata log; None when it says nothing about it."""
     if response.error_code or not response.responses or not response.responses[0].partitions:
         return None
-    told = response.responses[0].partitions[0]
-    leader = told.current_leader
-    parting, snapshot = told.diverging_epoch, told.snapshot_id
+    partition = response.responses[0].partitions[0]
+    leader = partition.current_leader
+    parting, snapshot = partition.diverging_epoch, partition.snapshot_id
     return MetadataFetchResponse(
-        told.error_code,
+        partition.error_code,
         leader.leader_id,
         leader.leader_epoch,
-        told.high_watermark,
-        told.log_start_offset,
+        partition.high_watermark,
+        partition.log_start_offset,
         DivergingEpoch(parting.epoch, parting.end_offset) if parting.epoch >= 0 else None,
         OffsetAndEpoch(snapshot.end_offset, snapshot.epoch) if snapshot.end_offset >= 0 else None,
-        bytes(told.records or b""),
+        bytes(partition.records or b""),
     )
 
 

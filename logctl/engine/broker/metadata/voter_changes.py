@@ -61,8 +61,8 @@ class VoterChanges:
         self._cluster_id = cluster_id
         self._log_event = log_event
         self._asking = False
-        self._told: dict[int, VoterNode] = {}
-        self._told_epoch = -1
+        self._reported: dict[int, VoterNode] = {}
+        self._reported_epoch = -1
         self._waiting: tuple[int, Done] | None = None
 
     def where(self, node_id: int) -> VoterEndpoint | None:
@@ -223,14 +223,14 @@ class VoterChanges:
 
     def _note(self, voter: VoterNode) -> None:
         """Remember what one of the fixed voters reports, while this node leads."""
-        if self._told_epoch != self._metadata.epoch:
-            self._told_epoch, self._told = self._metadata.epoch, {}
-        self._told[voter.node_id] = voter
+        if self._reported_epoch != self._metadata.epoch:
+            self._reported_epoch, self._reported = self._metadata.epoch, {}
+        self._reported[voter.node_id] = voter
 
     def _reported_voters(self, level: int) -> VoterSet:
         raft = self._metadata.raft
         self._note(VoterNode(raft.node_id, raft.directory_id, self._addresses.own, 0, NEWEST_KRAFT_VERSION))
-        silent = [voter for voter in raft.voters if voter not in self._told]
+        silent = [voter for voter in raft.voters if voter not in self._reported]
         if silent:
             named = " and ".join(f"voter {voter}" for voter in silent)
             raise WireError(
@@ -238,10 +238,10 @@ class VoterChanges:
                 f"kraft.version cannot be set to {level}: the directory id and addresses of {named} have not been "
                 "reported yet; every voter must be running",
             )
-        unable = [one.node_id for one in self._told.values() if not one.lowest <= level <= one.highest]
+        unable = [one.node_id for one in self._reported.values() if not one.lowest <= level <= one.highest]
         if unable:
             raise WireError(errors.INVALID_UPDATE_VERSION, f"Voter {unable[0]} cannot run kraft.version {level}")
-        return VoterSet(self._told[voter] for voter in raft.voters)
+        return VoterSet(self._reported[voter] for voter in raft.voters)
 
     # ---- doing it ----
 

@@ -65,7 +65,7 @@ class DamagedReplicas:
         self._log_event = log_event
         self._waiting: dict[Replica, None] = {}
         """No other replica is in sync yet."""
-        self._told: dict[Replica, None] = {}
+        self._reported: dict[Replica, None] = {}
 
     def folders(self) -> list[LogFolder]:
         """What may be looked over: the logs that others hold, too."""
@@ -81,7 +81,7 @@ class DamagedReplicas:
     def found(self, finding: DamagedReplica) -> None:
         """The check of a folder has found damage, unless the log has changed there since."""
         replica, (base, position) = finding
-        if replica in self._told or replica in self._waiting or replica.refusal == _GONE:
+        if replica in self._reported or replica in self._waiting or replica.refusal == _GONE:
             return
         try:
             damage = replica.log.damage_at(base, position)
@@ -113,21 +113,21 @@ class DamagedReplicas:
 
     def _tell(self, replica: Replica) -> None:
         self._waiting.pop(replica, None)
-        self._told[replica] = None
+        self._reported[replica] = None
         self._replicas.unreported[replica.topic_id, replica.partition] = LOST_DIRECTORY
 
-    def are_told(self, replica: Replica) -> bool:
-        return replica in self._told
+    def is_reported(self, replica: Replica) -> bool:
+        return replica in self._reported
 
     def may_be_replaced(self, replica: Replica, partition: PartitionRegistration) -> bool:
         """Whether the controller has taken note, and another one leads. Says so once."""
         if replica in self._waiting:
             self.tell()
-        if replica not in self._told or partition.directory_of(self._node_id) != LOST_DIRECTORY:
+        if replica not in self._reported or partition.directory_of(self._node_id) != LOST_DIRECTORY:
             return False
         if partition.leader in (NO_LEADER, self._node_id):
             return False
-        del self._told[replica]
+        del self._reported[replica]
         return True
 
 

@@ -43,11 +43,11 @@ class LostReplicas:
     def __init__(self, node_id: int) -> None:
         self._node_id = node_id
         self._keys: dict[Key, None] = {}
-        self._can_be_told = False
+        self._can_report = False
 
     def begin(self, image: Image) -> None:
         """Losses are reported only if there are other brokers, which could lead instead."""
-        self._can_be_told = len(image.brokers) > 1 and image.metadata_version >= DIRECTORIES_SINCE
+        self._can_report = len(image.brokers) > 1 and image.metadata_version >= DIRECTORIES_SINCE
 
     def is_certain(
         self, place: LogPosition, partition: PartitionRegistration, log_dir: LogDir, directories: Iterable[LogDir]
@@ -64,7 +64,7 @@ class LostReplicas:
         return end_offset < log_dir.recovery_point(place) and self._matters(partition)
 
     def _matters(self, partition: PartitionRegistration) -> bool:
-        if not self._can_be_told or len(partition.replicas) < 2:
+        if not self._can_report or len(partition.replicas) < 2:
             return False
         return not self._is_led_by_another(partition) or self._counts(partition)
 

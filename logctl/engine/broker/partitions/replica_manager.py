@@ -273,7 +273,7 @@ class ReplicaManager:
             elif replica.size > 1:
                 replica.outline = self._openings.outline(place, directory, found=found is not None)
         except (DiskFault, WireError) as problem:
-            if self.damages.are_told(replica):
+            if self.damages.is_reported(replica):
                 self._adopt(location, partition)
                 return
             self._by_name.pop((topic.name, number), None)

@@ -327,17 +327,17 @@ class IsrManager:
             return
         by_key = {(replica.topic_id, replica.partition): replica for replica in wanted}
         for topic in response.topics:
-            for told in topic.partitions:
-                replica = by_key.get((topic.topic_id, told.partition_index))
+            for result in topic.partitions:
+                replica = by_key.get((topic.topic_id, result.partition_index))
                 # What is wanted again after the partition has changed is another wish, though of the same members.
                 if replica is not None and self._wanted.get(replica) is wanted[replica]:
-                    self._decided(replica, told)
+                    self._decided(replica, result)
 
-    def _decided(self, replica: Replica, told: Any) -> None:
+    def _decided(self, replica: Replica, result: Any) -> None:
         """Done, or to be seen in the image: nothing is asked again. Refused for good: what was wanted is forgotten."""
-        if told.error_code in (errors.NOT_CONTROLLER, errors.REQUEST_TIMED_OUT, errors.UNKNOWN_SERVER_ERROR):
+        if result.error_code in (errors.NOT_CONTROLLER, errors.REQUEST_TIMED_OUT, errors.UNKNOWN_SERVER_ERROR):
             return
         self._wanted.pop(replica, None)
-        if told.error_code in _REFUSED and replica.followers is not None:
+        if result.error_code in _REFUSED and replica.followers is not None:
             replica.followers.withdraw()
             replica.watermark_may_move()
