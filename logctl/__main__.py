@@ -30,9 +30,11 @@ def main() -> int:
 
         return run_script(sys.argv[2:])
     if sys.argv[1:2] in (["up"], ["node"]):
+        gc.disable()  # collections during a node's imports find no garbage; the node enables them before it serves
         from logctl.cli.local.foreground import quick_start
 
         code = quick_start(sys.argv[1:])
+        gc.enable()
         if code is not None:
             return code
     if sys.argv[1:2] == ["sql"]:
