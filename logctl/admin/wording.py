@@ -19,3 +19,8 @@ def listed(names: Iterable[object], shown: int = 3) -> str:
     texts = [str(name) for name in names]
     more = f" and {len(texts) - shown:,} more" if len(texts) > shown else ""
     return ", ".join(texts[:shown]) + more
+
+
+def first_paragraph(text: str) -> str:
+    """On one line."""
+    return text.strip().split("\n\n")[0].replace("\n", " ")

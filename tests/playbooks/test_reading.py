@@ -160,3 +160,5 @@ def test_a_playbook_is_listed_under_the_name_that_finds_it(tmp_path, monkeypatch
     path.write_text("name: another-name\ndescription: A check.\nsteps:\n  - check: size(brokers) > 0\n")
     [own] = [playbook for playbook in every_playbook()[0] if not playbook["ready_made"]]
     assert open_playbook(own["name"]).source == str(path)
+    path.write_text(path.read_text().replace("size(brokers)", "size(brokkers)"))
+    assert list(every_playbook()[1]) == ["nightly"]

@@ -15,6 +15,7 @@ from support.apache import quick_environment
 from support.node import running_node
 from support.ports import free_port
 
+from logctl.admin.playbooks.catalogue import every_playbook, open_playbook
 from logctl.admin.playbooks.facts import FACTS, ORDERS, fields_of
 from logctl.admin.playbooks.parameters import TYPES
 from logctl.admin.playbooks.places import ready_made_folder
@@ -40,6 +41,16 @@ def test_it_has_no_fault_and_is_as_the_schema_says(path, schema_validator) -> No
     assert playbook.name == path.stem
     assert len(playbook.summary) < 120
     schema_validator.validate(yaml.safe_load(playbook.text))
+
+
+def test_the_list_agrees_with_the_validated_playbooks() -> None:
+    listed, failures = every_playbook()
+    assert ([row["name"] for row in listed], failures) == (sorted(path.stem for path in FILES), {})
+    for row in listed:
+        playbook = open_playbook(row["name"])
+        assert row["description"] == playbook.summary
+        assert row["needs"] == [parameter.name for parameter in playbook.parameters if parameter.required]
+        assert row["takes"] == [parameter.name for parameter in playbook.parameters if not parameter.required]
 
 
 def test_the_health_report_tells_brokers_and_findings(shell: PlaybookShell) -> None:

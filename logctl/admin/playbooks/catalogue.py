@@ -5,16 +5,23 @@ from __future__ import annotations
 
 from difflib import get_close_matches
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from logctl.admin.playbooks.listings import ListedPlaybook, listed
-from logctl.admin.playbooks.model import Playbook
-from logctl.admin.playbooks.places import ENDINGS, files
-from logctl.admin.playbooks.reader import read_file
+from logctl.admin.playbooks.fields import root
+from logctl.admin.playbooks.listings import ListedPlaybook
+from logctl.admin.playbooks.places import ENDINGS, PlaybookFile, files
+from logctl.admin.wording import first_paragraph
 from logctl.errors import LogctlError, UsageError
+from logctl.files.text import read_text
+
+if TYPE_CHECKING:
+    from logctl.admin.playbooks.model import Playbook
 
 
 def open_playbook(name: str) -> Playbook:
     """The playbook of that name, or in the file of that path. Raises UsageError."""
+    from logctl.admin.playbooks.reader import read_file
+
     if "/" in name or name.endswith(ENDINGS):
         return read_file(Path(name))
     known = {one.name: one for one in files()}
@@ -30,12 +37,30 @@ def open_playbook(name: str) -> Playbook:
 
 
 def every_playbook() -> tuple[list[ListedPlaybook], dict[str, LogctlError]]:
-    """All with a name, and why others cannot be read."""
+    """The valid playbooks, and why others cannot be read. Only the user's own are validated: tests validate the
+    ready-made playbooks, and validation imports most commands."""
     found: list[ListedPlaybook] = []
     failures: dict[str, LogctlError] = {}
     for file in files():
         try:
-            found.append(listed(read_file(file.path), file))
+            if not file.ready_made:
+                open_playbook(str(file.path))
+            found.append(_listed(file))
         except LogctlError as error:
             failures[file.name] = error
     return found, failures
+
+
+def _listed(file: PlaybookFile) -> ListedPlaybook:
+    """The name is the file's, because commands look a playbook up by the name of its file."""
+    fields = root(read_text(str(file.path)), str(file.path)).table()
+    parameters = fields["parameters"].table() if "parameters" in fields else {}
+    optional = [name for name, parameter in parameters.items() if "default" in parameter.table()]
+    return {
+        "name": file.name,
+        "description": first_paragraph(fields["description"].text()),
+        "needs": [name for name in parameters if name not in optional],
+        "takes": optional,
+        "path": str(file.path),
+        "ready_made": file.ready_made,
+    }

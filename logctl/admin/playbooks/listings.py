@@ -9,7 +9,6 @@ from logctl.admin.listings.listing import Listing
 
 if TYPE_CHECKING:
     from logctl.admin.playbooks.model import Playbook, PlaybookParameter
-    from logctl.admin.playbooks.places import PlaybookFile
     from logctl.admin.playbooks.planning import PlannedStep
     from logctl.admin.playbooks.runs import PlaybookRecord, PlaybookStepRecord
 
@@ -62,18 +61,6 @@ def listed_parameter(parameter: PlaybookParameter) -> ListedParameter:
         "description": parameter.description,
         "required": parameter.required,
         "default": default,
-    }
-
-
-def listed(playbook: Playbook, file: PlaybookFile) -> ListedPlaybook:
-    """The name is the file's, because commands look a playbook up by the name of its file."""
-    return {
-        "name": file.name,
-        "description": playbook.summary,
-        "needs": [one.name for one in playbook.parameters if one.required],
-        "takes": [one.name for one in playbook.parameters if not one.required],
-        "path": str(file.path),
-        "ready_made": file.ready_made,
     }
 
 

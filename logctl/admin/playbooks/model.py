@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from logctl.admin.playbooks.expressions import Expression
 from logctl.admin.playbooks.sql_check import SqlQuestion
+from logctl.admin.wording import first_paragraph
 
 STOP: Final = "stop"
 ROLLBACK: Final = "rollback"
@@ -153,5 +154,4 @@ class Playbook(NamedTuple):
 
     @property
     def summary(self) -> str:
-        """The first sentence of the description."""
-        return self.description.strip().split("\n\n")[0].replace("\n", " ")
+        return first_paragraph(self.description)
