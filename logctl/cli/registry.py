@@ -35,7 +35,7 @@ _SessionTimeout = Annotated[
     typer.Option(
         "--session-timeout",
         metavar="DURATION",
-        help="Time without heartbeats from the registry's leader, after which another instance becomes the leader.",
+        help="Time without heartbeats from the schema registry's leader, after which another instance takes over.",
     ),
 ]
 _Compatibility = Annotated[

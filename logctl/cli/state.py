@@ -55,7 +55,7 @@ def export_command(
     ] = None,
     owner: Annotated[
         str,
-        typer.Option("--owner", metavar="NAME", help="Team or application to name as the owner in the exported file."),
+        typer.Option("--owner", metavar="NAME", help="Team or application that owns the exported resources."),
     ] = "exported",
     topic: Annotated[
         list[str] | None,

@@ -53,7 +53,7 @@ def change_topic(node: Node, *words: str) -> None:
 
 def assert_refuses_writes(node: Node, registry: RegistryProcess, cause: str, hint: str) -> None:
     """In the log, in the response and in `cluster health`."""
-    registry.wait_for_log("The registry refuses writes")
+    registry.wait_for_log("The schema registry refuses writes")
     wait_until(lambda: cause in registry.client.get("/v1/logctl/status").get("cause", ""), f"the status has {cause!r}")
     refusal = registry.client.send("PUT", "/config", {"compatibility": "FULL"})
     health = run_command("cluster", "health", "registry", "-b", node.address, "--registry", registry.url, "-o", "json")

@@ -57,7 +57,7 @@ def mirror_registries(
         try:
             registries.append(registry_of(cluster, deadline))
         except UsageError as error:
-            hint = f"set schema.registry.url in the context of the {side}, or run the mirror without --schemas"
+            hint = f"set schema.registry.url in the {side}'s logctl context, or run the mirror without --schemas"
             raise UsageError(f"--schemas needs the schema registry of the {side}: {error.message}", hint) from None
     if shared := set(registries[0].service.urls) & set(registries[1].service.urls):
         raise UsageError(

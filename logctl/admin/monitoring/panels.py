@@ -61,12 +61,12 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
     "Overview": (
         _stat("Nodes ready", "sum(logctl_node_ready{@node})"),
         _stat("Nodes down", "sum(1 - up{@node})", _ZERO_OR_RED),
-        _stat("Controllers", cluster_counts.CONTROLLERS, _EXACTLY_ONE),
+        _stat("Active controllers", cluster_counts.CONTROLLERS, _EXACTLY_ONE),
         _stat("Partitions", "sum(max by (topic) (kafka_topic_partitions{@exporter}))"),
-        _stat("Offline", cluster_counts.OFFLINE, _ZERO_OR_RED),
+        _stat("Offline partitions", cluster_counts.OFFLINE, _ZERO_OR_RED),
         _stat("Under min ISR", cluster_counts.UNDER_MIN_ISR, _ZERO_OR_RED),
         _stat("Under-replicated", cluster_counts.UNDER_REPLICATED, _ZERO_OR_ORANGE),
-        _stat("On disk", "sum(max by (topic) (logctl_topic_all_replicas_size_bytes{@exporter}))", unit="bytes"),
+        _stat("Size on disk", "sum(max by (topic) (logctl_topic_all_replicas_size_bytes{@exporter}))", unit="bytes"),
         GrafanaPanel("table", "Firing alerts", "none", {"Alerts": f"count by (severity, alertname) ({_FIRING})"}),
         GrafanaPanel(
             "table", "Health findings", "none", {"Findings": _FINDINGS},
@@ -75,26 +75,26 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
     ),
     "Topics": (
         _graph(
-            "Records in", "cps", {"{{topic}}": _top(_of_topics("messagesin", "topic"))},
+            "Records produced", "cps", {"{{topic}}": _top(_of_topics("messagesin", "topic"))},
             "Records produced per second, for the ten busiest topics.",
         ),
         _graph("Throughput", "binBps", {"produced": _of_topics("bytesin"), "consumed": _of_topics("bytesout")}),
         _graph(
-            "Size", "bytes", {"{{topic}}": _top("max by (topic) (logctl_topic_size_bytes{@exporter})")},
+            "Topic size", "bytes", {"{{topic}}": _top("max by (topic) (logctl_topic_size_bytes{@exporter})")},
             "The ten largest topics, by the size of their leader replicas on local disk.",
         ),
     ),
     "Consumer groups": (
         _graph(
-            "Lag in time", "s",
+            "Consumer lag in time", "s",
             {"{{consumergroup}}": _top("max by (consumergroup) (logctl_consumergroup_lag_seconds{@exporter})")},
             "The age of the oldest unread record, for the ten groups that are furthest behind.",
         ),
-        _graph("Lag in offsets", "short", {
+        _graph("Consumer lag in offsets", "short", {
             "{{consumergroup}}":
                 _top("sum by (consumergroup) (max by (consumergroup, topic) (kafka_consumergroup_lag_sum{@exporter}))"),
         }),
-        _graph("Members", "short", {
+        _graph("Members per group", "short", {
             "{{consumergroup}}": _top("max by (consumergroup) (kafka_consumergroup_members{@exporter})"),
         }),
     ),
@@ -113,14 +113,14 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
             _INSTANCE: "sum by (instance) (kafka_server_socket_server_metrics_connection_count{@node})",
         }),
         _graph(
-            "Quota pauses", "short", {_INSTANCE: _rate("logctl_throttle_seconds_total", "instance")},
+            "Throttle time", "short", {_INSTANCE: _rate("logctl_throttle_seconds_total", "instance")},
             "Throttle time imposed by quotas, in seconds per second, summed over all clients.",
         ),
         _graph("Oldest open transaction", "s", {_INSTANCE: "logctl_transaction_oldest_age_seconds{@node}"}),
     ),
     "Nodes": (
         _graph(
-            "Event loop busy", "percentunit",
+            "Event loop utilization", "percentunit",
             {_INSTANCE: "1 - kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{@node}"},
             "One thread handles all requests of a node: at 100% the node is saturated.",
         ),
@@ -129,7 +129,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
             "CPU usage of each node's process; 100% is one core.",
         ),
         _graph("Resident memory", "bytes", {_INSTANCE: "process_resident_memory_bytes{@node}"}),
-        _graph("Leaders", "short", {_INSTANCE: "kafka_server_replicamanager_leadercount{@node}"}),
+        _graph("Partitions led", "short", {_INSTANCE: "kafka_server_replicamanager_leadercount{@node}"}),
         _graph("Under-replicated partitions", "short", {
             _INSTANCE: "kafka_server_replicamanager_underreplicatedpartitions{@node}",
             "whole cluster": cluster_counts.UNDER_REPLICATED,
@@ -140,17 +140,17 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         ),
     ),
     "Storage": (
-        _graph("Volumes used", "percentunit", {
+        _graph("Disk space used", "percentunit", {
             "broker {{broker}} {{path}}": "max by (broker, path) "
             "(1 - logctl_log_dir_usable_bytes{@exporter} / logctl_log_dir_total_bytes{@exporter})",
         }),
         _graph("Flush time, 99th percentile", "s", {_INSTANCE: _p99("logctl_flush_duration_seconds", "instance")}),
-        _graph("Compacted", "binBps", {_INSTANCE: _rate("logctl_cleaner_input_bytes_total", "instance")}),
-        _graph("Tier backlog", "bytes", {_INSTANCE: "logctl_tier_backlog_bytes{@node}"}),
-        _graph("Tier traffic", "binBps", {
+        _graph("Compaction throughput", "binBps", {_INSTANCE: _rate("logctl_cleaner_input_bytes_total", "instance")}),
+        _graph("Remote storage upload backlog", "bytes", {_INSTANCE: "logctl_tier_backlog_bytes{@node}"}),
+        _graph("Remote storage throughput", "binBps", {
             "uploaded": _rate("logctl_tier_uploaded_bytes_total"), "fetched": _rate("logctl_tier_fetched_bytes_total"),
         }),
-        _graph("Tier errors", "ops", {"{{task}}": _rate("logctl_tier_errors_total", "task")}),
+        _graph("Remote storage errors", "ops", {"{{task}}": _rate("logctl_tier_errors_total", "task")}),
     ),
     "Services": (
         _graph(
@@ -159,7 +159,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
             "1 while the service is ready, else 0.",
         ),
         _graph("Mirror lag", "s", {"{{mirror}}": "max by (mirror) (logctl_mirror_lag_seconds{@service})"}),
-        _graph("Query lag in offsets", "short", {
+        _graph("Lag of continuous SQL queries, in offsets", "short", {
             "{{query}}": "max by (query) (logctl_sql_query_lag_offsets{@service})",
         }),
     ),

@@ -53,7 +53,7 @@ def monitored_cluster(
     targets = _distinct([*local, *given])
     if not targets:
         hint = "start the nodes with `logctl up --metrics-port 9404`, or the exporter with `logctl metrics run`"
-        raise UsageError(f"no node or service of the data folder {folder} serves metrics", hint)
+        raise UsageError(f"no local node or service that keeps its data in {folder} serves metrics", hint)
     if not any(target.role == "exporter" for target in targets):
         warnings.append(
             "Prometheus scrapes no exporter, so it gets no consumer lag or health findings; see `logctl metrics run`"

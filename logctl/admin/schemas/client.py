@@ -166,7 +166,7 @@ class SchemaRegistryClient:
             return None
         if self._field(found, "is_compatible", bool):
             return []
-        return self._list(found.get("messages"), str) or ["the registry gives no reason for the incompatibility"]
+        return self._list(found.get("messages"), str) or ["the schema registry gives no reason for the incompatibility"]
 
     def register(self, subject: str, source: SchemaSource, *, normalize: bool = False) -> int:
         """Returns the id."""

@@ -30,7 +30,7 @@ def read_registry(
         report(f"{len(subjects):,} of {len(names):,} subjects read")
     settings = dict.fromkeys((COMPATIBILITY, MODE)) if patterns else _settings(registry, None, unexported)
     for setting, owners in unexported.items():
-        warn(f"the export leaves out the registry setting {setting}, which is set for {listed(owners)}")
+        warn(f"the export leaves out the schema registry setting {setting}, which is set for {listed(owners)}")
     return RegistryExport(sorted(subjects, key=lambda subject: subject.name), settings)
 
 

@@ -211,7 +211,7 @@ class _ComparedImport(NamedTuple):
             steps.append(self._step())
         wanted = {name: value for name, value in self.export.settings.items() if value and value != found[name]}
         if found[MODE] is None and (mode := wanted.pop(MODE, "READWRITE")) != "READWRITE":
-            warnings.append(f"the export's global mode {mode} is not imported: the registry does not support modes")
+            warnings.append(f"the export's global mode {mode} is not imported: the schema registry has no modes")
         if wanted and not self.request.keep_global:
             if COMPATIBILITY in wanted:
                 refuse_mode(snapshot, None)

@@ -107,7 +107,7 @@ class _Import:
         refuse_conflicts(gaps, frozenset(self._added))
         for entry in (entry for gap in gaps for entry in gap.missing):
             if (entry.subject, entry.version) not in self._added:
-                message = f"{entry.subject}:{entry.version} has been deleted from the registry since the plan was made"
+                message = f"schema {entry.subject}:{entry.version} has been deleted since the plan was made"
                 raise StalePlan(message, "repeat the command")
         return subjects, gaps
 

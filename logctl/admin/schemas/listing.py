@@ -65,7 +65,7 @@ class ListedRegistrySettings(TypedDict):
     name: Annotated[str, "the subject, or (global) for the whole registry"]
     subject: Annotated[str | None, "the subject that the settings apply to; null for the whole registry"]
     compatibility: Annotated[str | None, "the schema compatibility level in force, such as BACKWARD"]
-    mode: Annotated[str | None, "the mode in force, such as READWRITE; null if the registry does not support modes"]
+    mode: Annotated[str | None, "the mode in force, such as READWRITE; null if the schema registry has no modes"]
     own: Annotated[list[str], "the settings (compatibility, mode) that are set explicitly, not inherited"]
 
 

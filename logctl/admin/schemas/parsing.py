@@ -53,6 +53,6 @@ class SchemaLoader:
 
 def missing_reference(reference: SchemaReference) -> MissingReference:
     return MissingReference(
-        f"the reference {reference} names a version that the registry does not have",
+        f"the reference {reference} names a version that the schema registry does not have",
         "register the referenced schema first; `logctl schema list` shows the subjects",
     )

@@ -154,7 +154,8 @@ def until_visible(deadline: Deadline, read: Callable[[], _Found | None], change:
     while not (found := read()):
         backoff.pause(deadline)
         if deadline.expired:
-            raise DeadlineExceeded(f"the registry accepted the request, but did not show {change} {deadline.limit}")
+            message = f"the schema registry accepted the request, but did not show {change} {deadline.limit}"
+            raise DeadlineExceeded(message)
     return found
 
 

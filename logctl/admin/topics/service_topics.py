@@ -27,7 +27,7 @@ _CONTENTS: Final = {
     "schemas": ServiceContent(
         "the schemas of a schema registry",
         "schemas are lost, records written with them become unreadable, and their ids may be given to other schemas",
-        "the registry needs this topic to have exactly one partition, and will fail to start",
+        "the schema registry needs this topic to have exactly one partition, and will fail to start",
     ),
     "config": ServiceContent(
         "the connectors of a Connect cluster",

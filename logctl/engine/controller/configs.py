@@ -164,7 +164,8 @@ def _change(list_default: ListDefault, after: dict[str, str], config: Any) -> No
     elif operation in (ConfigOperation.APPEND, ConfigOperation.SUBTRACT):
         after[name] = _edited_list(list_default(name), after.get(name), config)
     else:
-        raise WireError(errors.INVALID_REQUEST, f"Unknown config operation {operation}")
+        known = "0 (SET), 1 (DELETE), 2 (APPEND) or 3 (SUBTRACT)"
+        raise WireError(errors.INVALID_REQUEST, f"The operation on config {name} must be {known}, not {operation}")
 
 
 def _given(config: Any) -> str:

@@ -193,7 +193,7 @@ class ClusterInvariants:
             known = before.brokers.get(broker_id) if before is not None else None
             ensure(
                 known is None or broker.epoch >= known.epoch,
-                f"broker epochs: the epoch of broker {broker_id} fell to {broker.epoch}",
+                f"broker epochs: the epoch of broker {broker_id} fell to {broker.epoch}, but must never decrease",
             )
         for topic in image.topics.values():
             for number, partition in topic.partitions.items():

@@ -389,7 +389,7 @@ def _handler(registry: Registry, route: ApiRoute, forward: Forward | None) -> Ha
             return error_response(400, 400, "The request body was not received completely")
         except Exception:
             _log.exception("%s %s failed", request.method, request.raw_path)
-            return error_response(500, 500, "Internal error; see the registry's log")
+            return error_response(500, 500, "Internal error; see the schema registry's log")
 
     return handle
 

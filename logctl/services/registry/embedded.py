@@ -29,7 +29,7 @@ class RegistryThread:
             self.url = f"http://127.0.0.1:{started.result(timeout_s)}"
         except OSError as error:
             self.stop()
-            raise OperationFailed(f"the registry cannot listen on port {port}: {error.strerror}") from error
+            raise OperationFailed(f"the schema registry cannot listen on port {port}: {error.strerror}") from error
 
     async def _serve(self, port: int, default_level: str, started: Future[int]) -> None:
         registry = Registry(MemoryStore(RegistryState(default_level)), WorkerThreads(), WorkerThreads())

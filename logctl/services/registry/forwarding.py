@@ -77,7 +77,7 @@ class Forwarder:
             return OperationFailed(error.message)
         except (aiohttp.ClientError, TimeoutError, ValueError, LookupError, TypeError) as error:
             return OperationFailed(
-                f"the registry's leader at {writer} did not report its status: "
+                f"the schema registry's leader at {writer} did not report its status: "
                 f"{str(error) or 'no response came'}"
             )
 
@@ -113,7 +113,7 @@ class Forwarder:
             )
             raise RegistryError(Code.NO_WRITER, message)
         if self._store.url.startswith("https:") and writer.startswith("http:"):
-            message = f"The registry's leader at {writer} has no TLS, so this instance does not forward the request"
+            message = f"The schema registry's leader at {writer} has no TLS, so the request is not forwarded"
             raise Retriable(Code.FORWARDING_FAILED, message)
         return writer
 
@@ -135,7 +135,7 @@ class Forwarder:
         if response.status == 200 and not await store.has_read(position):
             raise RegistryError(
                 Code.TIMEOUT,
-                "The registry's leader stored the change, but this instance could not read the change in time",
+                "The schema registry's leader stored the change, but this instance could not read the change in time",
             )
         return response
 
@@ -151,15 +151,15 @@ class Forwarder:
             ) as sent:
                 status, answer, position = sent.status, await sent.read(), sent.headers.get(_POSITION, "0")
         except aiohttp.ClientSSLError as error:
-            message = f"The TLS connection to the registry's leader at {writer} failed: {error}"
+            message = f"The TLS connection to the schema registry's leader at {writer} failed: {error}"
             raise Retriable(Code.FORWARDING_FAILED, message) from error
         except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
-            message = f"The registry's leader at {writer} cannot be reached: {error}"
+            message = f"The schema registry's leader at {writer} cannot be reached: {error}"
             raise Retriable(Code.FORWARDING_FAILED, message) from error
         except aiohttp.ClientError as error:
             raise _unanswered(request, writer, str(error)) from error
         if status == _TRY_AGAIN:
-            message = f"The registry's leader at {writer} responded: {answer.decode(errors='replace')}"
+            message = f"The schema registry's leader at {writer} responded: {answer.decode(errors='replace')}"
             raise Retriable(Code.FORWARDING_FAILED, message)
         if status not in _WITHOUT_POSITION and _POSITION not in sent.headers:
             raise _unanswered(request, writer, "the program at that address is not an instance of this registry")
@@ -177,5 +177,5 @@ class Forwarder:
 def _unanswered(request: web.Request, writer: str, cause: str) -> RegistryError:
     """A deletion is not repeated: a second deletion of the latest version would take another version."""
     kind = RegistryError if request.method == "DELETE" else Retriable
-    message = f"The request was forwarded to the registry's leader at {writer}; its outcome is unknown: {cause}"
+    message = f"The request was forwarded to the schema registry's leader at {writer}; its outcome is unknown: {cause}"
     return kind(Code.FORWARDING_FAILED, message)

@@ -50,7 +50,7 @@ def tls_contexts(https: HttpsOptions, ask: Callable[[str], str]) -> tuple[SSLCon
     if https.cert is None:
         raise UsageError(
             "--https-key, --https-password, --https-ca and --https-client-auth need --https-cert",
-            "give the registry's certificate with --https-cert FILE",
+            "give the schema registry's certificate with --https-cert FILE",
         )
     if https.client_auth and https.ca is None:
         raise UsageError("--https-client-auth needs --https-ca")

@@ -116,14 +116,14 @@ async def _check_start(service: Service, store: TopicStore) -> None:
         raise problem
     if not has_writer():
         cause = problem.message if problem else "no leader is elected and ready to write the schemas topic"
-        service.log("warning", f"The registry serves reads, but cannot write yet: {cause}")
+        service.log("warning", f"The schema registry serves reads, but cannot write yet: {cause}")
     elif not store.has_taken_over:
         await store.require_write_rights()
         await store.refresh()
     if has_writer() and (level := store.state.default_level) != store.settings.default_level:
         service.log(
             "warning",
-            f"The registry's leader runs with --compatibility {level}, which applies instead of this instance's "
+            f"The schema registry's leader runs with --compatibility {level}, which applies instead of this instance's "
             f"{store.settings.default_level}; give all instances the same level",
         )
 

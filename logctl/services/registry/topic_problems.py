@@ -49,7 +49,8 @@ def missing_right(error: LogctlError, topic: str, group: str, transactional_id: 
     }
     if not isinstance(cause, AccessDenied) or cause.kafka_name not in rights:
         return None
-    return AccessDenied(f"the registry's login needs {rights[cause.kafka_name]}: {cause.message}", _GRANT_HINT)
+    message = f"the schema registry's Kafka login needs {rights[cause.kafka_name]}: {cause.message}"
+    return AccessDenied(message, _GRANT_HINT)
 
 
 def with_hint(error: LogctlError) -> str:

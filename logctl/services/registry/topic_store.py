@@ -241,7 +241,7 @@ class TopicStore:
         self._apply(self.state, records)
         self.read_error = None
         if self._logged.pop("reader", None):
-            self._log("connected", f"The registry can read topic {self.settings.topic} again")
+            self._log("connected", f"The schema registry can read topic {self.settings.topic} again")
         if position != self.position:
             self.position = position
             self._notify()
@@ -313,14 +313,14 @@ class TopicStore:
         if isinstance(error, RecordsLost):
             error.hint = EXPORT_HINT
         if error is not None:
-            self._log_once("topic", "warning", f"The registry refuses writes: {with_hint(error)}")
+            self._log_once("topic", "warning", f"The schema registry refuses writes: {with_hint(error)}")
         elif self._logged.pop("topic", None):
-            self._log("topic", f"The registry can use topic {self.settings.topic} for writes again")
+            self._log("topic", f"The schema registry can use topic {self.settings.topic} for writes again")
         self.topic_error = error
 
     def require_usable_topic(self) -> None:
         if self.topic_error is not None:
-            raise RegistryError(Code.STORE_FAILED, f"The registry refuses writes: {with_hint(self.topic_error)}")
+            raise RegistryError(Code.STORE_FAILED, f"The schema registry refuses writes: {with_hint(self.topic_error)}")
 
     # -- the election ------------------------------------------------------------------------------------------------
 

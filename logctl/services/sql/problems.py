@@ -75,7 +75,7 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
         "TRANSACTIONAL_ID_AUTHORIZATION_FAILED": f"Write on transactional id {query.group_id}",
     }
     if isinstance(error, AccessDenied) and error.kafka_name in rights:
-        return QueryProblem(f"the service's login needs {rights[error.kafka_name]}: {message}", GRANT_ADVICE)
+        return QueryProblem(f"the SQL service's Kafka login needs {rights[error.kafka_name]}: {message}", GRANT_ADVICE)
     if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
         return QueryProblem(
             f"a result record is larger than topic {sink} accepts",

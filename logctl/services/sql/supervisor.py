@@ -64,7 +64,8 @@ def serve(service: Service, settings: SqlServiceSettings) -> None:
 
 def _explained(error: LogctlError) -> LogctlError:
     if isinstance(error, AccessDenied) and error.kafka_name in _RIGHTS:
-        return AccessDenied(f"the SQL service's login needs {_RIGHTS[error.kafka_name]}: {error.message}", GRANT_ADVICE)
+        message = f"the SQL service's Kafka login needs {_RIGHTS[error.kafka_name]}: {error.message}"
+        return AccessDenied(message, GRANT_ADVICE)
     if error.kafka_name == "INVALID_SESSION_TIMEOUT":
         return OperationFailed(error.message, "choose a --session-timeout that the brokers allow")
     return error

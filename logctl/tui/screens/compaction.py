@@ -131,8 +131,8 @@ def _status_fields(status: Item) -> list[tuple[str, str | Line]]:
     return [
         ("state", [(status["state"], _state_style(status))]),
         ("dirty", size_text(status["dirty_bytes"])),
-        ("held", size_text(status["held_bytes"]) + held_by),
-        ("last round", time_text(status["last_cleaned_ms"]) or "none reported"),
+        ("held back", size_text(status["held_bytes"]) + held_by),
+        ("last run", time_text(status["last_cleaned_ms"]) or "none reported"),
         *(("failure", [(failure, ALERT)]) for failure in status["failures"]),
     ]
 

@@ -57,8 +57,8 @@ class MirrorsView(ReadView):
         fields = {
             "source": item["source"],
             "source cluster id": item["source_cluster_id"],
-            "reverses": item["reverses"],
-            "records": None if item["records_per_s"] is None else rate_count_text(item["records_per_s"]),
+            "reverses mirror": item["reverses"],
+            "copy rate": None if item["records_per_s"] is None else rate_count_text(item["records_per_s"]),
             "last report": time_text(item["reported_ms"]),
             "failed over": time_text(item["failed_over_ms"]),
         }

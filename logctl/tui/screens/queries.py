@@ -52,12 +52,12 @@ class QueriesView(ReadView):
         texts = [(item["problem"], ALERT), (item["advice"], ""), (item["first_unreadable"], WARNING)]
         messages = [line for text, role in texts if text for line in wrapped([(text, role)], width)]
         fields = {
-            "reads": ", ".join(item["inputs"]),
-            "writes topic": item["sink_topic"],
+            "reads from": ", ".join(item["inputs"]),
+            "writes to topic": item["sink_topic"],
             "runs on": item["instance"],
             "records read": count_text(item["read"]),
             "records written": count_text(item["written"]),
-            "query state rows": count_text(item["state_rows"]),
+            "rows in state store": count_text(item["state_rows"]),
             "watermark": time_text(item["watermark_ms"]),
         }
         figures = field_lines([(label, text) for label, text in fields.items() if text], width)

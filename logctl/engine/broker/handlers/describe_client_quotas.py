@@ -71,7 +71,8 @@ def _check(one: ComponentData, seen: Mapping[str, ComponentData]) -> None:
     if kind in seen:
         raise WireError(errors.INVALID_REQUEST, f"The quota filter names the entity type {kind} more than once")
     if one.match_type not in (EXACT, THE_DEFAULT, ANYTHING):
-        raise WireError(errors.INVALID_REQUEST, f"Unknown quota match type {one.match_type}")
+        known = "0 (exact name), 1 (default entity) or 2 (any name)"
+        raise WireError(errors.INVALID_REQUEST, f"A quota filter's match type must be {known}, not {one.match_type}")
     if (one.match_type == EXACT) != (one.match is not None):
         raise WireError(
             errors.INVALID_REQUEST, "A quota filter needs a name for the exact match type, and no name for other types"
