@@ -13,10 +13,11 @@ import sys
 
 import pytest
 from support.history import check
-from support.planted import BUGS, FOUND_SOON, Plant
+from support.planted import BUGS, FOUND_SOON, Plant, answers_before_the_flush
 from support.simulation_history import history
 
 from logctl.engine.log.disk import DiskFault
+from logctl.engine.simulation.__main__ import main
 from logctl.engine.simulation.world import SimulatedNodeWorld
 from logctl.wire.errors import WireError
 
@@ -69,3 +70,11 @@ def test_a_planted_bug_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -
         except (AssertionError, DiskFault, WireError):
             return
     pytest.fail(f"{ATTEMPTS} seeds from {first_seed} on did not find it")
+
+
+def test_a_failed_run_names_the_violated_invariant(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    answers_before_the_flush(monkeypatch)
+    assert main(["--seed", "0", "--events", "100", "--last", "1"]) == 1
+    assert capsys.readouterr().out.splitlines()[-1].startswith("seed 0: the invariant 'acknowledged' is violated: ")

@@ -129,7 +129,7 @@ class SecureNodes(NamedTuple):
             return Plan(title, notes=(f"all nodes are already at security stage {self.stage}",))
         restarts, folder = self.restart.plan(snapshot), Resource("security", self.restart.folder)
         before = snapshot.states[folder]
-        first = f", certificates and the super user {ADMIN}" if before == {"stage": "off"} else ""
+        first = f", certificates and a super user named {ADMIN}" if before == {"stage": "off"} else ""
         sentence = f"store {_MODE}={self.stage}{first} in {folder.name}"
         store = Step("security.store", sentence, {"folder": folder.name, "stage": self.stage}, about=(folder,))
         effect = (

@@ -72,7 +72,7 @@ _OTHER_URL: Final = _TierEvent(
     "restart the brokers with the same remote storage URL: a broker cannot read segments stored at another URL",
 )  # fmt: skip
 _FEW_REPLICAS: Final = _TierEvent(
-    "too few replicas", "tier-misconfigured", "Remote log metadata needs replicas",
+    "too few replicas", "tier-misconfigured", "Remote log metadata has too few replicas",
     f"add replicas: without {METADATA_TOPIC}, no broker finds the remote segments",
 )  # fmt: skip
 _EVENTS: Final = (*_TASKS.values(), _STALLED, _BEHIND, _NO_STORE, _OTHER_URL, _FEW_REPLICAS)

@@ -114,16 +114,16 @@ def planned_item(step: PlannedStep) -> PlannedStepItem:
 
 
 class PlaybookRunItem(TypedDict):
-    name: Annotated[str, "id of the run; ids sort by time"]
+    name: Annotated[str, "id of the playbook run; ids sort by time"]
     playbook: str
-    at: Annotated[str, "start time of the run: ISO 8601, UTC"]
-    state: Annotated[str, "the run's state: running, done, failed, interrupted, undone or partly undone"]
+    at: Annotated[str, "start time of the playbook run: ISO 8601, UTC"]
+    state: Annotated[str, "the playbook run's state: running, done, failed, interrupted, undone or partly undone"]
     by: Annotated[str, "user@host"]
     context: str | None
     bootstrap: str
     cluster_id: str | None
     parameters: dict[str, Any]
-    error: Annotated[str, "error message; empty if the run did not fail"]
+    error: Annotated[str, "error message; empty if the playbook run did not fail"]
     steps: Annotated[list[str], "outcome of each step, such as '1 topic create: done'"]
 
 

@@ -200,7 +200,7 @@ def _unasked(error: LogctlError, with_records: Sequence[str], site: SiteSurvey) 
         reason = f"the cluster has data on {', '.join(with_records)}"
     elif site.failures:
         name, failure = next(iter(site.failures.items()))
-        reason = f"the cluster may have data on {name} ({failure.message})"
+        reason = f"{name} cannot be checked for data of the cluster ({failure.message})"
         hint = f"make {name} reachable, or take its node_id out of the inventory"
     else:
         reason = "a cluster may already run at the context's bootstrap address"

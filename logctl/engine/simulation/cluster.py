@@ -243,7 +243,7 @@ class SimulatedCluster:
                 if machine.disk.has_ended:
                     machine.process_ended()
         else:
-            self.fail(error or InvariantViolation(str(context)))
+            self.fail(error or InvariantViolation(f"fault: {context}"))
 
     def _take_turns(self, client: SimulatedClient) -> None:
         self.loop.call_later(client.random.uniform(*_TURN_S), self._take_turns, client)

@@ -79,7 +79,7 @@ class CoordinatorInvariants:
 def _transactions_difference(live: Any, replayed: Any) -> list[str]:
     was, now = _states(live), _states(replayed)
     names = [name for name in sorted(was.keys() | now.keys()) if was.get(name) != now.get(name)]
-    return [f"{name} is {was.get(name)}, replayed {now.get(name)}" for name in names]
+    return [f"{name} is {was.get(name)} in memory, but {now.get(name)} after replay" for name in names]
 
 
 def _states(shard: Any) -> dict[str, tuple[Any, ...]]:

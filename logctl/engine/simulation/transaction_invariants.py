@@ -217,11 +217,13 @@ class TransactionLedger(StorageLedger):
         invariant = "atomic" if _OFFSETS in sources else "durable" if _ANSWER in sources else "torn"
         ensure(
             not transaction.outcome,
-            f"{invariant}: {transaction}: {transaction.outcome} by {transaction.evidence}, {outcome} by {evidence}",
+            f"{invariant}: the outcome of {transaction} is {transaction.outcome} according to {transaction.evidence}, "
+            f"but {outcome} according to {evidence}",
         )
         ensure(
             transaction.requested == outcome or (outcome == ABORT and self._may_be_aborted(transaction)),
-            f"{'atomic' if evidence == _OFFSETS else 'unrequested'}: {transaction}: {outcome} by {evidence}",
+            f"{'atomic' if evidence == _OFFSETS else 'unrequested'}: the outcome of {transaction} is {outcome} "
+            f"according to {evidence}, but its producer did not request that outcome",
         )
         transaction.outcome, transaction.evidence = outcome, evidence
         if outcome == COMMIT:

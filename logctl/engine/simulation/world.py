@@ -178,7 +178,7 @@ class SimulatedNodeWorld:
         if isinstance(error, ProcessEnds):
             self._process_ended()
         else:
-            self._fail(error or InvariantViolation(str(context)))
+            self._fail(error or InvariantViolation(f"fault: {context}"))
 
     def _fail(self, problem: BaseException) -> None:
         if self.problem is None:

@@ -154,4 +154,4 @@ def _label(node: exp.Expression) -> str:
     if isinstance(node, exp.Column):
         return f"{node.table}.{node.name}" if node.table else node.name
     position = position_of(node)
-    return f"the expression at line {position.line}, column {position.column}"
+    return f"the expression (line {position.line}, column {position.column})"
