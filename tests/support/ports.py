@@ -22,22 +22,33 @@ _reservations: dict[int, int] = {}
 
 def free_port(host: str = "127.0.0.1") -> int:
     """A port nobody listens on and nobody has reserved."""
+    return free_ports_in_a_row(1, host)
+
+
+def free_ports_in_a_row(count: int, host: str = "127.0.0.1") -> int:
+    """The first of `count` consecutive ports, all reserved for this process.
+
+    An incomplete row is released, or two workers that search the same range would take turns until no port is left.
+    """
     begin = os.getpid() * 61
+    row: list[int] = []
     for step in range(LAST - FIRST):
         port = FIRST + (begin + step) % (LAST - FIRST)
+        if row and row[-1] != port - 1:
+            _release(row)
         if port not in _reservations and _reserve(port):
-            if _can_listen(host, port):
-                return port
-            os.close(_reservations.pop(port))
-    raise AssertionError(f"no free port from {FIRST} to {LAST}")
+            row.append(port)
+            if not _can_listen(host, port):
+                _release(row)
+            elif len(row) == count:
+                return row[0]
+    _release(row)
+    raise AssertionError(f"no {count} free ports in a row from {FIRST} to {LAST}")
 
 
-def free_ports_in_a_row(count: int) -> int:
-    """The first of so many ports in a row that are ours."""
-    taken = [free_port()]
-    while len(taken) < count or taken[-1] - taken[-count] != count - 1:
-        taken.append(free_port())
-    return taken[-count]
+def _release(ports: list[int]) -> None:
+    while ports:
+        os.close(_reservations.pop(ports.pop()))
 
 
 def _reserve(port: int) -> bool:
