@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import os
-import select
+import selectors
 import signal
 import time
 from collections.abc import Iterator
@@ -85,8 +85,10 @@ class Detached:
         return self._process.wait(timeout_s)
 
     def _lines(self, deadline: float) -> list[bytes]:
-        wait_s = max(0.0, deadline - time.monotonic())
-        readable, _, _ = select.select([self._pipe], [], [], wait_s)
+        wait_s = min(max(0.0, deadline - time.monotonic()), 2_000_000)  # epoll waits for at most 2^31 ms
+        with selectors.DefaultSelector() as selector:  # select() refuses a descriptor above 1023
+            selector.register(self._pipe, selectors.EVENT_READ)
+            readable = selector.select(wait_s)
         if not readable:
             raise DeadlineExceeded(f"{self._subject} did not start before the timeout", self._late_hint)
         chunk = os.read(self._pipe, 65536)

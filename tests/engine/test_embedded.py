@@ -333,3 +333,18 @@ def alive(pid: int) -> bool:
     except ProcessLookupError:
         return False
     return True
+
+
+@pytest.mark.parametrize("mode", MODES)
+def test_a_node_starts_in_a_program_with_more_than_1024_open_files(mode: str) -> None:
+    """select() refuses a descriptor above 1023."""
+    program = f"""
+        import os, resource
+        from logctl.embedded import Node
+        resource.setrlimit(resource.RLIMIT_NOFILE, (2048, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
+        descriptors = [os.open(os.devnull, os.O_RDONLY) for _ in range(1024)]
+        with Node(mode={mode!r}) as node:
+            node.reset()
+    """
+    ended = subprocess.run([sys.executable, "-c", textwrap.dedent(program)], capture_output=True, text=True)
+    assert ended.returncode == 0, ended.stderr
