@@ -89,7 +89,7 @@ def test_headers_come_back_from_their_text_or_have_none():
 
 def test_binary_bytes_cannot_be_switched_to_text():
     assert converted(DraftField("6f 6b", HEX), TEXT) == DraftField("ok", TEXT)
-    with pytest.raises(UsageError, match="without changing them"):
+    with pytest.raises(UsageError, match="without changing its bytes"):
         converted(DraftField("ff", HEX), TEXT)
 
 

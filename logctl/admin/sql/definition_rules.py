@@ -115,10 +115,10 @@ def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:
 
 
 def unreadable_hint(key: str) -> str:
-    removal = f"write a tombstone for the key {key} to remove the stream or table"
+    removal = f"write a tombstone for the key {key} to topic {DEFINITIONS_TOPIC} to remove the stream or table"
     if key.startswith(QUERY_PREFIX):
         removal = f"run `logctl query terminate {key.removeprefix(QUERY_PREFIX)}`"
-    return f"use the version of logctl that wrote the record, or {removal}"
+    return f"use the version of logctl that stored the SQL definition, or {removal}"
 
 
 def _check_drop(definitions: SqlDefinitions, relation: SqlRelation) -> None:

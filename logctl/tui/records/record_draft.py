@@ -159,13 +159,16 @@ def converted(field: DraftField, form: str, *, one_line: bool = False, original:
     if NULL in (form, field.form) or HEX not in (form, field.form) or not field.text.strip():
         return field._replace(form=form)
     if SCHEMA in (form, field.form):
-        raise UsageError("a field cannot be converted between hex and schema-encoded JSON", "empty the field first")
+        raise UsageError(
+            "a record's key or value cannot be converted between hex and schema-encoded JSON",
+            "clear its input box first",
+        )
     data = as_bytes(field.text, field.form, "the field", original) or b""
     text = None if one_line and form == TEXT and form_of(data, one_line=True) != TEXT else as_text(data, form)
     if text is None:
         raise UsageError(
-            f"the field's bytes cannot be converted to {form} without changing them",
-            "keep editing the field as hex, or empty the field first",
+            f"the key or value cannot be converted to {form} without changing its bytes",
+            "keep editing in hex, or clear the input box first",
         )
     return DraftField(text, form)
 
