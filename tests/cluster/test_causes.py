@@ -71,7 +71,10 @@ def test_a_node_that_has_lost_its_log_directory_is_started_with_an_empty_one(tmp
         folder.kill(3)
         shutil.rmtree(local_nodes.log_dir_of(folder.path, 3))
         assert "start node 3 with an empty log directory" in folder.admin("node", "start", 3, "--dry-run").out
-        folder.admin("node", "start", 3, "--timeout", 120)
+        cause = cause_titled(folder, "Broker 3 is down")
+        assert f"log directory {local_nodes.log_dir_of(folder.path, 3)} is missing or empty" in cause["hint"]
+        assert cause["remedies"][0]["label"] == "start broker 3 with an empty log directory"
+        folder.admin(*shlex.split(cause["remedies"][0]["command"])[1:], "--timeout", 120)
         folder.wait_in_sync()
 
 

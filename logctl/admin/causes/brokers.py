@@ -148,6 +148,11 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
     if node is not None:
         action = f"process {node.pid} runs, but has not joined the cluster" if node.is_running else "start the node"
         return f"{action}; the node's log file is {node.diary}" if node.diary else action
+    if node_id in evidence.emptied:
+        return (
+            f"the node's log directory {evidence.emptied[node_id].log_dir} is missing or empty: mount its volume, or, "
+            "if the data is lost, start the node with an empty log directory"
+        )
     if node_id in evidence.machines:
         return f"read the node's log with `logctl node logs {node_id}`, then start the node's service on its machine"
     if node_id in evidence.view.brokers:
@@ -160,6 +165,8 @@ def _startable(evidence: Evidence, node_id: int) -> bool:
 
 
 def _start_remedies(evidence: Evidence, broker: int, down: set[int]) -> list[Remedy]:
+    if broker in evidence.emptied:
+        return [start_remedy(f"start broker {broker} with an empty log directory", [broker])]
     if not _startable(evidence, broker):
         has_log = broker in evidence.machines
         return [read_remedy(f"show the log of node {broker}", ["node", "logs", str(broker)])] if has_log else []

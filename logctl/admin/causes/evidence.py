@@ -81,7 +81,7 @@ class ProducerQuota(NamedTuple):
 class Evidence(NamedTuple):
     """`complete`: all health checks ran, so causes without a check are wanted too. `growth`: by broker and log
     directory. `local`: the cluster's nodes on this machine, and `faults`: why they are down; `machines`: the node ids
-    in the context's inventory."""
+    in the context's inventory. `emptied`: the nodes on this machine that have lost their log directory."""
 
     view: ClusterView
     findings: Sequence[HealthFinding]
@@ -97,6 +97,7 @@ class Evidence(NamedTuple):
     machines: frozenset[int] = frozenset()
     faults: Mapping[int, NodeFault] = MappingProxyType({})
     producer_quota: ProducerQuota | None = None
+    emptied: Mapping[int, LocalNode] = MappingProxyType({})
 
 
 class Unexplained:

@@ -20,6 +20,7 @@ from logctl.admin.causes.volumes import filling_volumes
 from logctl.admin.nodes.checks import CHECKS, HealthThresholds
 from logctl.admin.nodes.health import ClusterView, log_dir_paths
 from logctl.admin.nodes.health_monitor import HealthReport
+from logctl.admin.nodes.local_node import emptied_beside
 from logctl.admin.nodes.reuse import Reuse
 from logctl.client.deadline import Deadline
 from logctl.client.routing import Cluster
@@ -96,6 +97,8 @@ class CauseMonitor:
         local = known_folders.nodes_of_cluster(evidence.view.cluster_id, sorted(self._log_dir_paths))
         suspended = frozenset(node_id for node_id, node in local.items() if local_nodes.is_suspended(node))
         faults = faults_of(local.values())
+        with suppress(LogctlError):  # an unreadable nodes.json is reported by the next start
+            evidence = evidence._replace(emptied=emptied_beside(local))
         return evidence._replace(local=local, suspended=suspended, machines=_machines(session), faults=faults)
 
     def _dated(self, causes: list[Cause], now_ms: int) -> list[Cause]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -39,8 +39,7 @@ def local_nodes_of(
         if not here or not here.keys() >= set(node_ids):
             here = known_folders.nodes_of_cluster(cluster_id, _log_dir_paths(session))
     if with_emptied:
-        folders = {Path(node.log_dir).parent for node in here.values()}
-        here = {node.node_id: node for folder in folders for node in emptied_nodes(folder)} | here
+        here |= emptied_beside(here)
     absent = [node_id for node_id in node_ids if node_id not in here]
     if absent or not here:
         where = "on this machine" if data is None else f"in {Path(data).absolute()}"
@@ -51,6 +50,12 @@ def local_nodes_of(
             f"{known}; manage a remote node on its own machine",
         )
     return here
+
+
+def emptied_beside(nodes: Mapping[int, LocalNode]) -> dict[int, LocalNode]:
+    """The other members of these nodes' data folders, if their log directory is missing or empty."""
+    folders = {Path(node.log_dir).parent for node in nodes.values()}
+    return {node.node_id: node for folder in folders for node in emptied_nodes(folder) if node.node_id not in nodes}
 
 
 def emptied_nodes(folder: Path) -> list[LocalNode]:
