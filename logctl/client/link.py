@@ -555,10 +555,7 @@ class Link:
     def _explain_end(self) -> LogctlError:
         if self.state is State.NEGOTIATING:
             return Unreachable(
-                f"{self.address}: the server closed the connection without answering",
-                "the listener may require a client certificate (ssl.keystore.location)"
-                if self.secured
-                else "the port may expect TLS (security.protocol=SSL), or a protocol other than Kafka's",
+                f"{self.address}: the server closed the connection without answering", _hint_for_early_end(self._access)
             )
         if self.state is State.AUTHENTICATING:
             return AccessDenied(f"{self.address}: the broker closed the connection during the login")
@@ -569,6 +566,17 @@ class Link:
                 f"the listener may require a login: set security.protocol={protocol}, sasl.mechanism, sasl.username",
             )
         return Unreachable(f"{self.address}: the broker closed the connection")
+
+
+def _hint_for_early_end(access: Access) -> str:
+    if access.tls is None:
+        return "the port may expect TLS (security.protocol=SSL), or a protocol other than Kafka's"
+    if access.tls.identity is None:
+        return "the listener may require a client certificate (ssl.keystore.location)"
+    return (
+        "check the broker's log: the broker may distrust the client certificate, or the certificate's subject may "
+        "match no rule of ssl.principal.mapping.rules"
+    )
 
 
 def _reason(error: Exception) -> str:

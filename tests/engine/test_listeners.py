@@ -85,7 +85,7 @@ def listeners(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Listeners]:
         "ssl.keystore.location": str(authority.issue("localhost").pem),
         "ssl.truststore.location": str(authority.trust),
         "listener.name.mutual.ssl.client.auth": "required",
-        "ssl.principal.mapping.rules": "RULE:.*CN=([^,]*).*/$1/",
+        "ssl.principal.mapping.rules": "RULE:.*CN=(?!unmapped)([^,]*).*/$1/",
         "sasl.enabled.mechanisms": ",".join(MECHANISMS),
         "connection.failed.authentication.delay.ms": "20",
     }
@@ -180,6 +180,18 @@ def test_a_client_certificate_is_required_where_the_listener_says_so(listeners: 
     assert b"certificate required" in refused.value.stderr
     identity = {"ssl_certificate_location": listeners.ann.certificate, "ssl_key_location": listeners.ann.key}
     assert "1 brokers" in listeners.kcat("MUTUAL", "-L", **identity)
+
+
+def test_a_client_whose_certificate_matches_no_mapping_rule_is_pointed_to_the_rules(listeners, capsys) -> None:
+    properties = {
+        "security.protocol": "SSL",
+        "ssl.truststore.location": listeners.authority.trust,
+        "ssl.keystore.location": listeners.authority.issue("unmapped").pem,
+    }
+    options = [word for name, value in properties.items() for word in ("-X", f"{name}={value}")]
+    assert main(["topic", "list", "-b", f"localhost:{listeners.ports['MUTUAL']}", *options, "--timeout", "2s"]) != 0
+    settles(lambda: "matches no rule of ssl.principal.mapping.rules" in listeners.node.diary, True)
+    assert "ssl.principal.mapping.rules" in capsys.readouterr().err
 
 
 def test_an_expired_client_certificate_is_refused(listeners: Listeners) -> None:
