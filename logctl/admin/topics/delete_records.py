@@ -55,6 +55,10 @@ _LATEST: Final = -1
 _EARLIEST: Final = -2
 
 
+class OffsetBeyondEnd(OperationFailed):
+    """A partition ends before the offset to which it should be trimmed."""
+
+
 class Trim(NamedTuple):
     """Delete every record before the offset named, in each of these partitions."""
 
@@ -127,8 +131,8 @@ def _state(snapshot: Snapshot, place: TopicPartition) -> Mapping[str, Any]:
     return state
 
 
-def _beyond(place: TopicPartition, offset: int, state: Mapping[str, Any]) -> OperationFailed:
-    return OperationFailed(
+def _beyond(place: TopicPartition, offset: int, state: Mapping[str, Any]) -> OffsetBeyondEnd:
+    return OffsetBeyondEnd(
         f"partition {place_text(place)} ends at offset {state['end']}, so it cannot be trimmed to offset {offset}",
         "give a lower offset, or select only the partitions that reach the offset, as in TOPIC:0,2",
     )

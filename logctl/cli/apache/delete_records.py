@@ -18,7 +18,10 @@ OPTIONS = """
 --offset-json-file <String>  JSON file with the first offset to keep in each partition. Required.
 --version                    Show the version.
 """
-_BEYOND = "The requested offset is not within the range of offsets maintained by the server."
+_BEYOND = (
+    "org.apache.kafka.common.errors.OffsetOutOfRangeException: "
+    "The requested offset is not within the range of offsets maintained by the server."
+)
 
 
 def run(given: GivenOptions) -> int:
@@ -26,7 +29,7 @@ def run(given: GivenOptions) -> int:
     path = given.text("offset-json-file") or ""
     with connected(given, "deleteRecords") as session:
         from logctl.admin.records.offsets import EARLIEST, spots_at
-        from logctl.admin.topics.delete_records import TrimAsListed, read_cuts
+        from logctl.admin.topics.delete_records import OffsetBeyondEnd, TrimAsListed, read_cuts
 
         cuts = read_cuts(text_of(path), path)
         print("Executing records delete operation")
@@ -34,8 +37,10 @@ def run(given: GivenOptions) -> int:
         for place, offset in cuts.items():
             try:
                 carry_out(session, TrimAsListed({place: offset}), "logctl topic trim")
+            except OffsetBeyondEnd:
+                refused[place] = _BEYOND
             except LogctlError as error:
-                refused[place] = _reason(error)
+                refused[place] = f"{java_class(error)}: {sentence(error)}"
         done = [place for place in cuts if place not in refused]
         starts = spots_at(session.cluster, done, EARLIEST, False, session.deadline).found
         print("Records delete operation completed:")
@@ -48,12 +53,6 @@ def run(given: GivenOptions) -> int:
 def failed(error: LogctlError) -> int:
     print(sentence(error), file=sys.stderr)
     return 1
-
-
-def _reason(error: LogctlError) -> str:
-    if not error.kafka_name and " ends at " in error.message:
-        return f"org.apache.kafka.common.errors.OffsetOutOfRangeException: {_BEYOND}"
-    return f"{java_class(error)}: {sentence(error)}"
 
 
 def text_of(path: str) -> str:
