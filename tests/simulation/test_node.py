@@ -2,7 +2,7 @@
 
 Runs `LOGCTL_NODE_SEEDS` seeds from `LOGCTL_NODE_FIRST_SEED` on. A failing seed prints the end of its trace, and `python
 -m logctl.engine.simulation --seed N` prints all of it. A bug found by a seed gets a test of its own beside those of its
-module. `LOGCTL_PLANTED=all` tests every planted bug, also those that take long to find.
+module.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import sys
 
 import pytest
 from support.history import check
-from support.planted import BUGS, FOUND_SOON, Plant, answers_before_the_flush
+from support.planted import BUGS, Plant, answers_before_the_flush
 from support.simulation_history import history
 
 from logctl.engine.log.disk import DiskFault
@@ -24,7 +24,6 @@ from logctl.wire.errors import WireError
 SEEDS = int(os.environ.get("LOGCTL_NODE_SEEDS", "2"))
 FIRST_SEED = int(os.environ.get("LOGCTL_NODE_FIRST_SEED", "0"))
 EVENTS = int(os.environ.get("LOGCTL_NODE_EVENTS", "60"))
-PLANTED = list(BUGS if os.environ.get("LOGCTL_PLANTED") == "all" else FOUND_SOON)
 TRACE_LINES = 60
 ATTEMPTS = 6
 
@@ -59,7 +58,7 @@ def test_the_trace_is_the_same_for_a_seed() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("plant", PLANTED, ids=lambda plant: plant.__name__)
+@pytest.mark.parametrize("plant", BUGS, ids=lambda plant: plant.__name__)
 def test_a_planted_bug_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     first_seed = BUGS[plant]
     plant(monkeypatch)

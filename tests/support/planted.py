@@ -122,7 +122,7 @@ def reverts_a_corrected_response(patch: pytest.MonkeyPatch) -> None:
                 parts[index] = doubt.instead(parts[index], lost)
         return True
 
-    patch.setattr(connection, "_correct", correct)
+    patch.setattr(connection, "correct_lost", correct)
 
 
 def answers_before_the_metadata_is_committed(patch: pytest.MonkeyPatch) -> None:
@@ -162,7 +162,7 @@ def does_not_sync_snapshots(patch: pytest.MonkeyPatch) -> None:
 BUGS: dict[Plant, int] = {
     answers_before_the_flush: 0,
     answers_before_the_metadata_is_committed: 2,
-    checkpoints_ahead_of_the_flush: 8,
+    checkpoints_ahead_of_the_flush: 23,
     truncates_to_the_checkpointed_high_watermark: 0,
     does_not_record_producer_ids: 0,
     does_not_sync_names: 0,
@@ -171,20 +171,8 @@ BUGS: dict[Plant, int] = {
     keeps_the_clean_shutdown_mark: 1,
     keeps_one_batch_of_five: 0,
     serves_unflushed_records: 0,
-    ignores_a_failed_flush: 43,
+    ignores_a_failed_flush: 0,
+    recovers_without_checksums: 9,
+    reverts_a_corrected_response: 5,
 }
-"""Each with the seed from which on it is looked for. Not among them are `reverts_a_corrected_response` and
-`recovers_without_checksums`: they take many."""
-
-FOUND_SOON: tuple[Plant, ...] = (
-    answers_before_the_flush,
-    truncates_to_the_checkpointed_high_watermark,
-    does_not_record_producer_ids,
-    does_not_sync_names,
-    does_not_sync_snapshots,
-    drops_producers_at_recovery,
-    keeps_the_clean_shutdown_mark,
-    keeps_one_batch_of_five,
-    serves_unflushed_records,
-)
-"""Those looked for in every run of the tests."""
+"""Each bug, with the first seed in which it is looked for."""
