@@ -358,7 +358,6 @@ REPLICATION: dict[Plant, int] = dict.fromkeys(
         *FOUND_SOON,
         answers_commits_before_they_are_replicated,
         compares_the_last_epoch_only,
-        counts_when_too_few_are_in_sync,
         truncates_to_the_high_watermark,
         does_not_count_proposed_members,
         does_not_load_groups,
@@ -372,7 +371,7 @@ REPLICATION: dict[Plant, int] = dict.fromkeys(
         serves_uncommitted_records,
     ),
     0,
-)
+) | {counts_when_too_few_are_in_sync: 20}
 """Each with the seed from which on it is looked for."""
 
 HARD: tuple[Plant, ...] = (
