@@ -67,7 +67,7 @@ class Node:
         timeout_s: float = TIMEOUT_S,
     ) -> None:
         if mode not in MODES:
-            raise UsageError(f"mode must be 'process' or 'thread', not {mode!r}")
+            raise UsageError(f"the mode of an embedded node must be 'process' or 'thread', not {mode!r}")
         self.mode = mode
         self._settings = {name: _text(value) for name, value in (settings or {}).items()}
         self._port = port

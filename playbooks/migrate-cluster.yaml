@@ -22,7 +22,7 @@ steps:
   - name: the mirror is at most ${max_lag} offsets behind
     until: mirrors.exists(m, m.name == mirror && (m.state == 'failed-over' || (m.lag != null && m.lag <= max_lag)))
     deadline: 24h
-    otherwise: mirror ${mirror} has not caught up; see `logctl mirror status ${mirror}`
+    otherwise: mirror ${mirror} has not caught up; `logctl mirror status ${mirror}` shows the lag
   - approve: Are all producers and consumers of the mirrored topics stopped on the source?
   - name: copy the last records, stop the mirror and move the groups
     change: mirror failover

@@ -199,7 +199,10 @@ def _line(cluster: Cluster, topic: str, cuts: Mapping[TopicPartition, _Cut], dea
     if not deleted:
         return f"topic {topic} holds {size_text(held)}; the new retention deletes nothing now"
     readers = _readers_text(cluster, cuts, deadline)
-    return f"topic {topic} holds {size_text(held)}; up to {size_text(deleted)} are deleted in whole segments; {readers}"
+    return (
+        f"topic {topic} holds {size_text(held)}; "
+        f"the new retention deletes up to {size_text(deleted)}, in whole segments; {readers}"
+    )
 
 
 def _readers_text(cluster: Cluster, cuts: Mapping[TopicPartition, _Cut], deadline: Deadline) -> str:

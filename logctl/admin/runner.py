@@ -109,7 +109,7 @@ class ChangeRun:
         them, Cancelled after `cancel`, and otherwise as `execute`."""
         session = self.session
         if session.deadline.cancelled:
-            raise Cancelled("cancelled: nothing was changed")
+            raise Cancelled("the operation was cancelled; nothing was changed")
         if self.plan.steps:
             refuse(self.ruling(answer._replace(can_ask=False)))
         if self._was_asked:
@@ -125,7 +125,7 @@ class ChangeRun:
             )
         except (DeadlineExceeded, Unreachable) as error:
             if session.deadline.cancelled:
-                raise Cancelled("cancelled: nothing was changed") from error
+                raise Cancelled("the operation was cancelled; nothing was changed") from error
             raise
 
     def start(self, answer: Answer) -> dict[Resource, LogctlError]:
@@ -210,7 +210,7 @@ def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED,
         if secrets_missing(plan.steps[number].arguments):
             raise UsageError(
                 f"{source}: steps[{number}] needs a secret, which plans never store: {plan.steps[number].sentence}",
-                "run the command that created the plan again, and give the secret",
+                "saved plans hold no secrets: repeat the command that created the plan, and give the secret there",
             )
     return ChangeRun(session, plan, origin, left)
 

@@ -180,7 +180,10 @@ def _states(given: list[str] | None) -> set[str]:
 
     for state in given or ():
         if state not in STATES:
-            raise UsageError(f"--state: {state!r} is not a state of a change", f"choose from: {', '.join(STATES)}")
+            raise UsageError(
+                f"--state: {state!r} is not a state of a change in the audit journal",
+                f"choose from: {', '.join(STATES)}",
+            )
     return set(given or ())
 
 

@@ -203,7 +203,7 @@ def add_command(
     context = made(name, bootstrap, properties or (), command_config, cluster_id, colour, guard)
     with changing() as held:
         if name in held[0].contexts and not replace:
-            raise UsageError(f"context {name} already exists", "add --replace to overwrite the context")
+            raise UsageError(f"context {name} already exists", "add --replace to overwrite the existing context")
         before = held[0].contexts.get(name)
         if before is not None:  # the inventory is kept: no flag here describes it
             context = context._replace(node_defaults=before.node_defaults, nodes=before.nodes)
@@ -262,7 +262,7 @@ def try_command(
             raise OperationFailed(
                 f"context {found} expects cluster {session.expected_cluster_id}, "
                 f"but cluster {item['cluster_id']} answered",
-                "check the address, or redefine the context with `logctl context add --replace`",
+                "check the context's bootstrap address, or redefine the context with `logctl context add --replace`",
             )
     if remember:
         _remember(found, item["cluster_id"])

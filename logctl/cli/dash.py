@@ -15,7 +15,8 @@ from logctl.cli.shell.prompts import ask_unseen
 from logctl.errors import UsageError
 
 Context = Annotated[
-    str | None, typer.Option("-C", "--context", metavar="NAME", help="Context to use; see `logctl context list`.")
+    str | None,
+    typer.Option("-C", "--context", metavar="NAME", help="Context to use; `logctl context list` lists the contexts."),
 ]
 Bootstrap = Annotated[
     str | None,
@@ -161,7 +162,7 @@ def _check_incidents(incidents: Iterable[str], demo: bool) -> None:
         from logctl.cli.local.demo import check_incident
 
         if not demo:
-            raise UsageError("--incident works only in the demo", "add --demo")
+            raise UsageError("--incident works only with --demo", "add --demo")
         check_incident(name)
 
 
@@ -194,9 +195,10 @@ def _check_terminal() -> None:
     """Raises UsageError where nothing can be drawn."""
     if not (sys.stdin.isatty() and sys.stdout.isatty()):
         raise UsageError(
-            "the dashboard needs a terminal", "in scripts and pipes, use `logctl cluster health` or `logctl group lag`"
+            "the dashboard needs a terminal",
+            "in scripts and pipes, use `logctl cluster health` or `logctl group lag` instead of the dashboard",
         )
     if not sys.stderr.isatty():
-        raise UsageError("the dashboard draws on standard error, which is not the terminal", "leave out 2>FILE")
+        raise UsageError("the dashboard needs standard error to be a terminal", "leave out 2>FILE")
     if os.environ.get("TERM", "") in ("", "dumb"):
         raise UsageError("the dashboard cannot run when TERM is unset or 'dumb'", "set TERM=xterm-256color")

@@ -50,7 +50,7 @@ def run_command(
     from logctl.services.flink.supervisor import FlinkSetup, parse_flink_settings, run_flink
 
     if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
-        raise UsageError(f"--heap {heap} is not a size", "give a size such as 512m or 2g")
+        raise UsageError(f"--heap {heap} is not a size", "give a JVM heap size such as 512m or 2g")
     given = parse_flink_settings(settings or ())
     setup = FlinkSetup(flink_with_progress().jars, port, heap, slots, given)
     return lambda service: run_flink(service, setup)

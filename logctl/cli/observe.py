@@ -39,11 +39,12 @@ def observe_command(
     every: Annotated[
         str,
         typer.Option(
-            "--every", metavar="DURATION", help="Interval between reads of the cluster. Some data is read less often."
+            "--every", metavar="DURATION", help="Minimum interval between reads of the cluster for the recording."
         ),
     ] = "5s",
     length: Annotated[
-        str | None, typer.Option("--for", metavar="DURATION", help="How long to record. Default: until Ctrl-C.")
+        str | None,
+        typer.Option("--for", metavar="DURATION", help="How long to record dashboard data. Default: until Ctrl-C."),
     ] = None,
 ) -> int:
     """Record the dashboard's data about a cluster to a file, without opening the dashboard.

@@ -319,7 +319,7 @@ def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str
     if others := sorted(given.keys() - secrets.keys()):
         raise UsageError(
             f"{others[0]!r} is not a secret parameter of playbook run {record.run_id}",
-            "pass only secret parameters; the other parameters keep the values that the run started with",
+            "pass only secret parameters; the other parameters keep the values that the playbook run started with",
         )
     values = dict(record.parameters)
     for name, parameter in secrets.items():
@@ -404,7 +404,7 @@ def _settled(run_id: str | None, verb: str) -> PlaybookRecord:
     if record.state == RUNNING:
         raise Declined(
             f"playbook run {record.run_id} cannot be {verb}: process {record.pid} of {record.by} is still running it",
-            "wait for the run to finish, or stop its process",
+            "wait for the playbook run to finish, or stop its process",
         )
     if record.state == UNDONE:
         raise Declined(f"playbook run {record.run_id} cannot be {verb}: the run was already rolled back")

@@ -77,7 +77,7 @@ _KeyPassword = Annotated[
     typer.Option(
         "--https-password",
         metavar="SOURCE",
-        help="Password of the key or keystore, as env:NAME, file:PATH, keyring:SERVICE/USER or prompt:.",
+        help="Password of the HTTPS private key or keystore, as env:NAME, file:PATH, keyring:SERVICE/USER or prompt:.",
     ),
 ]
 _Authority = Annotated[

@@ -109,7 +109,7 @@ def plan_command(
     declared: Arguments,
     form: Output = Format.TABLE,
     exit_code: Annotated[
-        bool, typer.Option("--exit-code", help="Exit with code 3 when the plan has changes.")
+        bool, typer.Option("--exit-code", help="Exit with code 3 if `state apply` would make changes.")
     ] = False,
 ) -> int:
     """Show what `state apply` would change, without changing anything.
@@ -142,7 +142,7 @@ def _scope(kinds: list[str] | None, *patterns: list[str] | None) -> tuple[OwnerS
         if given[kind] and kind not in chosen:
             raise UsageError(
                 f"a pattern selects {kind} to export, but --kind does not include {kind}",
-                f"add --kind {kind}, or leave out the pattern",
+                f"add --kind {kind}, or leave out the pattern for {kind}",
             )
     scopes: dict[str, Any] = {kind: tuple(given[kind] or ("*",)) for kind in chosen or KINDS}
     if "acls" in scopes:

@@ -227,9 +227,9 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
         raise NotOffered(
             f"this cluster offers {api} (key {key}) in versions {lowest} to {highest}, but logctl supports "
             f"versions {ours}",
-            "upgrade logctl: a newer release may support these versions"
+            f"upgrade logctl: a newer release may support the cluster's versions of the {api} API"
             if lowest > ours.highest
-            else "the cluster is too old for this request",
+            else f"the cluster is too old for logctl's {api} requests",
         )
 
 

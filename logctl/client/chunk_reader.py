@@ -45,7 +45,7 @@ class OffsetsGone(OperationFailed):
             message = f"{where} begins at offset {first}: {lost}"
         else:
             message = f"{where} now ends at offset {end}, before the read position {wanted}: records were lost"
-        super().__init__(message, "read the topic again")
+        super().__init__(message, f"read topic {partition[0]} again")
         self.partition, self.wanted, self.first = partition, wanted, first
 
 
@@ -53,7 +53,10 @@ class TopicCreatedAgain(OperationFailed):
     """The offsets that were being read belong to a deleted topic of the same name."""
 
     def __init__(self, topic: str) -> None:
-        super().__init__(f"topic {topic} was deleted and created again while it was read", "read the topic again")
+        super().__init__(
+            f"topic {topic} was deleted and created again while it was read",
+            f"read topic {topic} again",
+        )
         self.topic = topic
 
 

@@ -20,5 +20,5 @@ class ExpectedCluster:
         if cluster_id != self._cluster_id:
             raise Unreachable(
                 f"{address} now serves cluster {cluster_id}, not the {self._role} cluster {self._cluster_id}",
-                f"make the {self._role} cluster reachable at this address again",
+                f"make the {self._role} cluster reachable at {address} again",
             )

@@ -336,7 +336,7 @@ def _no_answer(tried: list[Link], deadline: Deadline) -> LogctlError:
     hints = [failure.hint for failure in failures if failure is not None and failure.hint]
     return Unreachable(
         "no broker could be reached: " + "; ".join(why),
-        hints[0] if hints else "check the address, and that the node is running",
+        hints[0] if hints else "check the broker's address, and that the broker is running",
     )
 
 
@@ -345,7 +345,7 @@ def refuse_credentials(text: str) -> None:
     if "@" in text:
         raise UsageError(
             "the address of a broker must not contain a user name or a password",
-            "give HOST:PORT, and keep the login in a context: see `logctl context add --help`",
+            "give the broker's address as HOST:PORT, and store the login in a context with `logctl context add`",
         )
 
 
@@ -355,7 +355,7 @@ def parse_addresses(text: str) -> list[Address]:
     refuse_credentials(text)
     found = [_parse_address(part.strip()) for part in text.split(",") if part.strip()]
     if not found:
-        raise UsageError("the bootstrap address is empty", "give the address as -b HOST:PORT")
+        raise UsageError("the bootstrap address is empty", "give the bootstrap address as -b HOST:PORT")
     return list(dict.fromkeys(found))
 
 

@@ -350,7 +350,8 @@ class Consumer:
                 continue
             if self._options.stop is not None:
                 raise OperationFailed(
-                    f"topic {topic} was deleted and created again while it was read", "read the topic again"
+                    f"topic {topic} was deleted and created again while it was read",
+                    f"read topic {topic} again",
                 )
             self.note(f"topic {topic} was deleted and created again: reading continues at its beginning")
             self.drop(partitions)
@@ -569,12 +570,12 @@ def _held_back(offset: int, stable: dict[TopicPartition, Range]) -> OperationFai
     ends = ", ".join(f"{_where(partition)} at offset {found.end}" for partition, found in list(stable.items())[:5])
     return OperationFailed(
         f"offset {offset} cannot be read with read_committed yet: an open transaction blocks reading {ends}",
-        "run `logctl txn producers --open` to see the transaction, and repeat the command when it has ended",
+        "run `logctl txn producers --open` to see the open transaction, and read again when the transaction has ended",
     )
 
 
 def _unreadable(partition: TopicPartition, offset: int, error: WireError) -> UnreadableBatch:
     return UnreadableBatch(
         f"{_where(partition)}, offset {offset}: the batch cannot be read: {error}",
-        "skip the batch with --from and a later offset",
+        "skip the unreadable record batch with --from and a later offset",
     )

@@ -96,4 +96,4 @@ def listing_failures(noun: str, topic: str, faults: CoordinatorFaults) -> dict[s
         return {}
     reasons = "; ".join(f"{fault}: {', '.join(map(str, numbers))}" for fault, numbers in faults.items())
     sentence = f"{noun} may be missing from the list, because topic {topic} has partitions {reasons}"
-    return {f"topic {topic}": OperationFailed(sentence, "see `logctl cluster health`")}
+    return {f"topic {topic}": OperationFailed(sentence, "run `logctl cluster health` to check the partitions")}

@@ -26,7 +26,7 @@ def check_name(name: str) -> None:
     if not legal(name):
         raise UsageError(
             f"{name!r} is not a valid topic name",
-            "use 1 to 249 letters, digits, '.', '_' or '-'; the names '.' and '..' are not allowed",
+            "use 1 to 249 letters, digits, '.', '_' or '-' in a topic name; the names '.' and '..' are not allowed",
         )
 
 

@@ -15,7 +15,8 @@ from logctl.errors import LogctlError, OperationFailed
 from logctl.wire import errors
 
 PENDING_HINT: Final = (
-    "the name of a deleted topic is free once every broker with a replica is back and has removed that replica"
+    "the name of a deleted topic can be reused once every broker with a replica of the topic is running and has "
+    "removed that replica"
 )
 
 

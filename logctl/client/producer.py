@@ -583,7 +583,7 @@ class Producer:
         kind = Unreachable if isinstance(self._trouble, Unreachable) else OperationFailed
         return kind(
             f"{self._where(lane)}: records could not be written within {self._options.timeout_s:g} s; {why}",
-            "check the partition with `logctl topic describe`",
+            "check the partition's leader and replicas with `logctl topic describe`",
         )
 
     def _halt(self, error: LogctlError) -> None:

@@ -25,5 +25,5 @@ def read_refusal(partition: tuple[str, int], code: int, offset: int | None = Non
     subject = f"partition {number} of {topic}"
     if code not in STORAGE_FAULTS:
         return refusal(subject, code)
-    hint = f"run `logctl cluster health` to see the cause; for a tiered topic, `logctl tier status {topic}`"
+    hint = f"run `logctl cluster health` to look for storage faults; for a tiered topic, `logctl tier status {topic}`"
     return refusal(subject if offset is None else f"{subject}, offset {offset}", code, STORAGE_FAULTS[code], hint)

@@ -259,7 +259,7 @@ class Cluster:
         except NotOffered:
             raise OperationFailed(
                 f"{entrance} is not a broker: it does not serve Metadata requests",
-                "the address may be a controller listener; give the address of a broker",
+                f"{entrance} may be a controller listener; give the address of a broker",
             ) from None
         except Unreachable:
             self._entrance = None
@@ -306,7 +306,8 @@ def leaderless(places: Iterable[tuple[str, int]]) -> OperationFailed:
     ]
     several = len(named) > 1 or named[0].startswith("partitions")
     return OperationFailed(
-        f"{' and '.join(named)} {'have' if several else 'has'} no leader", "see `logctl partition list --offline`"
+        f"{' and '.join(named)} {'have' if several else 'has'} no leader",
+        "run `logctl partition list --offline` to list the partitions without a leader",
     )
 
 

@@ -316,7 +316,7 @@ class NodeComponents:
             work()
         except DiskFault as fault:
             directory.failed = True
-            self._log_event("disk", f"{fault.message}. {directory.path} will be recovered at the next start")
+            self._log_event("disk", f"{fault.message}. Log recovery of {directory.path} runs at the next start")
 
     def _shut_down_broker(self) -> None:
         """Record the controlled shutdown. Where that fails, closing the metadata log reports the fault of its disk."""

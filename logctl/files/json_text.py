@@ -55,7 +55,7 @@ def parse(text: str, source: str, hint: str = "") -> Any:
     except Unfit as error:
         raise UsageError(f"{source}: {error}", hint) from None
     except RecursionError:
-        raise UsageError(f"{source}: the document is nested too deeply", hint) from None
+        raise UsageError(f"{source}: the JSON document is nested too deeply", hint) from None
 
 
 def without_doubles(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

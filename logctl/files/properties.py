@@ -86,7 +86,7 @@ def _pair(line: str, number: int, source: str) -> Pair:
         rest = rest[1:].lstrip(_BLANK)
     where = f"{source}, line {number}"
     name = _unescaped(line[:end], where)
-    hint = "a property has the form name=value"
+    hint = "write each property on its own line as name=value"
     if not name:
         raise UsageError(f"{where}: there is no name before the separator (= or :)", hint)
     if len(name) > _NAME_MAX:

@@ -45,5 +45,5 @@ def check_size(size_bytes: int, source: str, max_bytes: int) -> None:
     if size_bytes > max_bytes:
         raise UsageError(
             f"{source} is larger than {max_bytes >> 20} MiB, the most that logctl reads from this input",
-            "check that the path names the right file",
+            f"check that {source} is the input that you meant to give",
         )

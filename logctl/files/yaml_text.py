@@ -41,7 +41,7 @@ def compose(text: str, source: str, hint: str = "") -> list[Any]:
     except yaml.YAMLError as error:
         raise UsageError(f"{source}: the text is not YAML: {str(error).splitlines()[0]}", hint) from None
     except RecursionError:
-        raise UsageError(f"{source}: the document is nested too deeply", hint) from None
+        raise UsageError(f"{source}: the YAML document is nested too deeply", hint) from None
 
 
 def _check_extent(events: Iterable[Any], source: str) -> None:
@@ -62,12 +62,13 @@ def _check_extent(events: Iterable[Any], source: str) -> None:
             aliased += sizes.get(event.anchor, 1)
         if len(begun) > _DEPTH_MAX:
             raise UsageError(
-                f"{source}: the document is nested too deeply", f"use at most {_DEPTH_MAX} levels of nesting"
+                f"{source}: the YAML document is nested too deeply",
+                f"use at most {_DEPTH_MAX} levels of nesting in the YAML document",
             )
         if aliased > _ALIASED_NODES_MAX:
             raise UsageError(
                 f"{source}: an alias (*name) expands this file to over {_ALIASED_NODES_MAX:,} values",
-                "use fewer aliases, or avoid aliases of values that contain other aliases",
+                "use fewer YAML aliases, or avoid aliases of values that contain other aliases",
             )
 
 

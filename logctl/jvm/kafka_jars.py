@@ -118,7 +118,7 @@ def all_installed() -> list[Installed]:
 def check_version(version: str) -> str:
     """The version, when it is written like one. Raises UsageError."""
     if not _VERSION.fullmatch(version):
-        raise UsageError(f"{version!r} is not a version of Apache Kafka.", f"Versions are written like {VERSION}.")
+        raise UsageError(f"{version!r} is not a version of Apache Kafka.", f"Write a Kafka version like {VERSION}.")
     return version
 
 
@@ -146,7 +146,7 @@ def register(home: Path) -> Installed:
     if (folder / "lib").is_dir():
         raise UsageError(
             f"Apache Kafka {version} is already installed, fetched by Maven into {folder / 'lib'}.",
-            f"Remove the installed version's folder first, or pass --kafka-home {home} to each command.",
+            f"Remove the folder {folder} first, or pass --kafka-home {home} to each command.",
         )
     try:
         folder.mkdir(parents=True, exist_ok=True)

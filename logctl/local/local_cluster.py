@@ -100,7 +100,7 @@ def load_layout(folder: Path) -> ClusterLayout | None:
     except (OSError, ValueError, KeyError, TypeError) as problem:
         raise OperationFailed(
             f"{path} cannot be read: {problem!r}",
-            "restore the file from a backup; it lists the nodes of this data folder",
+            f"restore {path.name} from a backup; that file lists the nodes of the data folder",
         ) from None
 
 
@@ -131,7 +131,7 @@ def forget(folder: Path, node_id: int) -> None:
         except (OSError, ValueError) as problem:
             raise OperationFailed(
                 f"{path} cannot be read: {problem!r}",
-                "restore the file from a backup; it lists the nodes of this data folder",
+                f"restore {path.name} from a backup; that file lists the nodes of the data folder",
             ) from None
         document[nodes] = [one for one in document[nodes] if one["node_id"] != node_id]
         _write(path, document)

@@ -46,7 +46,7 @@ def of_node(options: StartOptions, node_id: int) -> str:
         raise UsageError(
             f"node {node_id} would serve metrics on port {own_port}, because node 1 has port {port}; the highest port "
             "is 65535",
-            "choose a lower first port with `logctl up --metrics-port`",
+            "choose a lower metrics port for node 1 with `logctl up --metrics-port`",
         )
     return f"{text.rpartition(':')[0]}:{own_port}" if port else text
 

@@ -66,7 +66,7 @@ def load_engines(folder: Path) -> NodeEngines:
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as problem:
         raise OperationFailed(
             f"{path} cannot be read: {problem!r}",
-            "the file names each node's engine; stop all nodes, delete the file, and run `logctl up --engine NAME`",
+            f"stop all nodes, delete {path.name} (it names each node's engine), and run `logctl up --engine NAME`",
         ) from None
 
 

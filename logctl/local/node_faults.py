@@ -10,7 +10,9 @@ from typing import Final, NamedTuple
 from logctl.local.local_nodes import LocalNode
 from logctl.local.node_logs import log_file
 
-FREE_SPACE_HINT: Final = "enlarge the volume, or move other programs' data off it; leave Kafka's data folders untouched"
+FREE_SPACE_HINT: Final = (
+    "enlarge the disk volume, or move other programs' data off it; leave Kafka's data folders untouched"
+)
 
 _FULL_SHARE: Final = 0.05
 _FULL_BYTES: Final = 256 << 20

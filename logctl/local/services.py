@@ -74,7 +74,8 @@ def service_folder(name: str) -> Path:
     if not _NAME.fullmatch(name):
         raise UsageError(
             f"{name!r} cannot be the name of a service",
-            "use at most 64 letters, digits, dots, hyphens and underscores, and begin with a letter or a digit",
+            "a service name has at most 64 letters, digits, dots, hyphens and underscores, and begins with a letter "
+            "or a digit",
         )
     return services_home() / name
 
@@ -237,6 +238,6 @@ def wait_for_service_end(service: LocalService, timeout_s: float) -> None:
         if time.monotonic() > deadline_s:
             raise DeadlineExceeded(
                 f"service {service.name} (process {service.pid}) is still stopping after {timeout_s:g} s",
-                f"wait for the service, or end it at once with `logctl service stop {service.name} --force`",
+                f"wait for the service to stop, or end it at once with `logctl service stop {service.name} --force`",
             )
         time.sleep(_POLL_S)

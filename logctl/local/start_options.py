@@ -85,7 +85,7 @@ def load(folder: Path) -> StartOptions:
         said = json.loads(path.read_text(encoding="utf-8"))
         if said["form"] != _FORM:
             raise OperationFailed(
-                f"{path} was written by a newer logctl", "upgrade logctl to the version that wrote the file"
+                f"{path} was written by a newer logctl", f"upgrade logctl to the version that wrote {path.name}"
             )
         return StartOptions(
             said["port"],
@@ -99,8 +99,8 @@ def load(folder: Path) -> StartOptions:
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as problem:
         raise OperationFailed(
             f"{path} cannot be read: {problem!r}",
-            "the file holds the nodes' start options; restore it, or move it away and give the flags of `logctl up` "
-            "again",
+            f"{path.name} holds the nodes' start options; restore that file, or move it away and give the flags of "
+            "`logctl up` again",
         ) from None
 
 

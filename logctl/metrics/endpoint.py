@@ -49,7 +49,7 @@ class MetricsEndpoint:
         health: Callable[[], str],
         ready: Callable[[], str],
         collect_within: Callable[[float], Iterable[Family]] | None = None,
-        hint: str = "stop the program that uses the port, or choose another port with --metrics-port",
+        hint: str = "stop the program that uses the metrics port, or choose another port with --metrics-port",
     ) -> None:
         self._collect = collect
         self._collect_within = collect_within
@@ -134,13 +134,13 @@ class MetricsEndpoint:
 
     def _respond(self, head: bytes) -> bytes:
         if len(head) > MOST_REQUEST_BYTES:
-            return _sentence(431, f"the request has more than {MOST_REQUEST_BYTES} bytes")
+            return _sentence(431, f"the HTTP request to the metrics endpoint exceeds {MOST_REQUEST_BYTES} bytes")
         first, *headers = head.decode("latin-1").splitlines()
         words = first.split()
         if len(words) != 3 or not words[2].startswith("HTTP/1."):
-            return _sentence(400, "this port speaks HTTP/1.1 without TLS")
+            return _sentence(400, "the metrics endpoint accepts only HTTP/1.x requests without TLS")
         if words[0] not in ("GET", "HEAD"):
-            return _sentence(405, "only GET and HEAD requests are served", "Allow: GET, HEAD\r\n")
+            return _sentence(405, "the metrics endpoint serves only GET and HEAD requests", "Allow: GET, HEAD\r\n")
         path = words[1].partition("?")[0]
         response = self._get(path, _scrape_timeout_s(headers), gzip=any(map(_accepts_gzip, headers)))
         return response if words[0] == "GET" else response[: response.index(b"\r\n\r\n") + 4]

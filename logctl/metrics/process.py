@@ -15,9 +15,9 @@ def process_families() -> list[Family]:
     start_seconds, virtual_bytes, resident_bytes = _from_proc()
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     return [
-        Family("process_cpu_seconds_total", "counter", "User and system CPU time.").add(time.process_time()),
-        Family("process_resident_memory_bytes", "gauge", "Resident memory.").add(resident_bytes),
-        Family("process_virtual_memory_bytes", "gauge", "Virtual memory.").add(virtual_bytes),
+        Family("process_cpu_seconds_total", "counter", "User and system CPU seconds used.").add(time.process_time()),
+        Family("process_resident_memory_bytes", "gauge", "Process resident memory, in bytes.").add(resident_bytes),
+        Family("process_virtual_memory_bytes", "gauge", "Process virtual memory, in bytes.").add(virtual_bytes),
         Family("process_start_time_seconds", "gauge", "Process start time, in Unix seconds.").add(start_seconds),
         Family("process_open_fds", "gauge", "Open file descriptors.").add(_open_files()),
         Family("process_max_fds", "gauge", "Limit of open file descriptors.").add(

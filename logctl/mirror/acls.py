@@ -153,7 +153,7 @@ def apply_acls(target: Cluster, plan: AclsPlan, deadline: Deadline) -> None:
             break
         if patience.expired:
             problem = "the mirror changed ACLs on the target cluster, but the target does not list the changes yet"
-            raise OperationFailed(problem, "the mirror tries again")
+            raise OperationFailed(problem, "the mirror retries copying the ACLs automatically")
         backoff.pause(patience)
     writer.write(_entries(_MADE, plan.to_delete, None), deadline)
 
@@ -171,7 +171,10 @@ def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessCont
     if response.error_code:
         hint = f"grant the mirror's user Describe on the {side} cluster"
         if response.error_code == errors.SECURITY_DISABLED:
-            hint = f"the {side} has no authorizer; set authorizer.class.name there, or run the mirror without --acls"
+            hint = (
+                f"the {side} cluster has no authorizer; set authorizer.class.name there, "
+                "or run the mirror without --acls"
+            )
         raise refusal(f"cannot read the ACLs of the {side} cluster", response.error_code, response.error_message, hint)
     return {
         AccessControlEntry(
@@ -215,7 +218,7 @@ def _delete(target: Cluster, acls: Sequence[AccessControlEntry], deadline: Deadl
 
 def _refused(verb: str, code: int, message: str | None) -> LogctlError:
     is_denied = code == errors.CLUSTER_AUTHORIZATION_FAILED
-    hint = "grant the mirror's user Alter on the target cluster" if is_denied else ""
+    hint = "grant the mirror's user the Alter permission on the target cluster" if is_denied else ""
     return refusal(f"cannot {verb} ACLs on the target cluster", code, message, hint)
 
 

@@ -162,20 +162,22 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
     exclude = "or leave the group out with `logctl mirror run --exclude-group`"
     reasons = {
         GroupVerdict.FOREIGN_OFFSET: (
-            "the target has committed offsets that the mirror did not write",
-            "to continue from the source's offsets, delete the group on the target with `logctl group delete`",
+            "the target cluster has committed offsets that the mirror did not write",
+            "to continue from the source cluster's offsets, delete the group on the target cluster with "
+            "`logctl group delete`",
         ),
         GroupVerdict.NOT_TRANSLATED: (
-            "the committed offsets on the source cannot be translated to target offsets",
-            "`logctl mirror groups` shows these offsets as not_translated; copying of a partition may have stopped, "
-            "or an earlier mirror was deleted; let the group consume further, or delete these offsets on the source",
+            "the committed offsets on the source cluster cannot be translated to target offsets",
+            "`logctl mirror groups` shows the untranslatable offsets as not_translated; "
+            "copying of a partition may have stopped, or an earlier mirror was deleted; "
+            "let the group consume further, or delete these offsets on the source cluster",
         ),
     }
     problems = []
     for verdict, (reason, advice) in reasons.items():
         if groups := {one.group for one in translations if one.verdict is verdict}:
             subject = f"{named_groups(groups)} {'is' if len(groups) == 1 else 'are'}"
-            problem = f"{subject} not moved to the target: {reason}"
+            problem = f"{subject} not moved to the target cluster: {reason}"
             problems.append(MirrorProblem("groups", problem, f"{advice}; {exclude}"))
     return problems
 

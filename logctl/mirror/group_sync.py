@@ -258,5 +258,6 @@ class GroupSync:
 def _in_use(group: str, evidence: str) -> GroupActiveOnTarget:
     return GroupActiveOnTarget(
         f"group {group} has {evidence} on the target, so the mirror did not copy the group's offsets from the source",
-        "if the group must continue from the source's offsets, stop its consumers on the target and delete it there",
+        f"if group {group} must continue from the source cluster's offsets, stop the group's consumers and delete the "
+        "group on the target cluster",
     )

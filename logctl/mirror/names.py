@@ -22,7 +22,7 @@ def check_mirror_name(name: str) -> None:
     if not re.fullmatch(_NAME, name):
         raise UsageError(
             f"{name!r} is not a valid mirror name",
-            "use 1 to 100 letters, digits, '.', '_' or '-', beginning with a letter or a digit",
+            "use a mirror name of 1 to 100 letters, digits, '.', '_' or '-', beginning with a letter or a digit",
         )
 
 

@@ -46,7 +46,7 @@ def decode_position(topic: str, key: bytes, value: bytes) -> StoredPosition:
     """Raises UnreadableMirrorState."""
     try:
         if value[:1] != bytes([_VERSION]):
-            raise ValueError("the record's version is unknown")
+            raise ValueError("the mirror's position record has an unknown format version")
         _, *fields, generation, floor, size = _FIXED.unpack_from(value)
         levels, encoded = value[_FIXED.size : _FIXED.size + size], value[_FIXED.size + size :]
         if len(levels) != size:

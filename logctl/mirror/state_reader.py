@@ -26,7 +26,7 @@ class UnreadableMirrorState(OperationFailed):
     def __init__(self, topic: str, problem: str) -> None:
         super().__init__(
             f"cannot read the mirror's state in topic {topic}: {problem}",
-            "if a newer logctl wrote the topic, use that version; otherwise remove the state with "
+            "if a newer logctl wrote the mirror's state, use that version; otherwise remove the state with "
             "`logctl mirror delete` and copy into empty topics",
         )
 
@@ -70,7 +70,7 @@ class NewestValues:
                 raise self._unfinished(deadline, patience is not None)
 
     def _unfinished(self, deadline: Deadline, is_held_back: bool) -> DeadlineExceeded:
-        hint = "a transaction is open in the topic; see `logctl txn list`" if is_held_back else ""
+        hint = f"a transaction is open in topic {self.topic}; find it with `logctl txn list`" if is_held_back else ""
         return DeadlineExceeded(f"the mirror's state topic {self.topic} was not read to its end {deadline.limit}", hint)
 
     def _absorb(self, answer: Any) -> None:

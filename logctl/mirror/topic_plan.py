@@ -32,7 +32,9 @@ from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 
 _HAS_OTHER_RECORDS: Final = "the target topic has records that the mirror did not write, and is left unchanged"
-_AWAITS_RESUME: Final = "the source topic was created again; its settings are copied after `logctl mirror resume`"
+_AWAITS_RESUME: Final = (
+    "the source topic was deleted and created again; its settings are copied after `logctl mirror resume`"
+)
 _REFUSED_VALUE: Final = ("INVALID_CONFIG", "POLICY_VIOLATION", "INVALID_REQUEST")
 
 _Validation = Callable[[Mapping[str, Mapping[str, str]]], Mapping[str, LogctlError]]
@@ -171,7 +173,7 @@ class _TopicPlanner:
             elif topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 missing.append(name)
             elif topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
-                error = refusal(f"topic {name} on the source", topic.error_code)
+                error = refusal(f"topic {name} on the source cluster", topic.error_code)
                 plan.stop(name, topic_stops.refused(error, "Read and DescribeConfigs", name, "source"))
             elif topic.partitions:
                 plan.partitions[name] = len(topic.partitions)
@@ -222,7 +224,7 @@ class _TopicPlanner:
         found = {topic.name: topic for topic in self._target.refresh(self._deadline, names).topics}
         for name in missing:
             if name not in plan.stored:
-                plan.problems.append(f"topic {name} does not exist on the source")
+                plan.problems.append(f"topic {name} does not exist on the source cluster")
             elif found[target_name(name)].error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 plan.forgotten.append(name)
             else:
@@ -240,7 +242,7 @@ class _TopicPlanner:
             elif metadata.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 self._check_deleted(topic)
             elif metadata.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
-                error = refusal(f"topic {topic.target} on the target", metadata.error_code)
+                error = refusal(f"topic {topic.target} on the target cluster", metadata.error_code)
                 rights = "Create, Write, Read, Alter and AlterConfigs"
                 plan.stop(topic.source, topic_stops.refused(error, rights, topic.target))
             else:
@@ -360,7 +362,7 @@ class _TopicPlanner:
             refusals = {target: failures[target] for target in concerned.keys() - single.keys()}
             for target, error in {**refusals, **validate(single)}.items():
                 del concerned[target].changes[name]
-                concerned[target].left_out[name] = f"the setting was refused by the target: {error.kafka_message}"
+                concerned[target].left_out[name] = f"the target cluster refused the setting: {error.kafka_message}"
         for topic in failed:
             self._report_refusal(topic, failures[topic.target])
 

@@ -68,7 +68,7 @@ def create_topics(
         request = CreateTopicsRequest(topics=topics, timeout_ms=deadline.left_ms, validate_only=validate_only)
         for result in cluster.ask(request, deadline, lambda response: _codes(response.topics)).topics:
             if result.error_code:
-                subject = f"cannot create topic {result.name} on the target"
+                subject = f"cannot create topic {result.name} on the target cluster"
                 results[result.name] = refusal(subject, result.error_code, result.error_message)
             else:
                 results[result.name] = CreatedTopic(result.replication_factor, _settings(result.configs or ()))
@@ -87,7 +87,7 @@ def add_partitions(cluster: Cluster, totals: Mapping[str, int], deadline: Deadli
         request = CreatePartitionsRequest(topics=topics, timeout_ms=deadline.left_ms, validate_only=False)
         for result in cluster.ask(request, deadline, lambda response: _codes(response.results)).results:
             if result.error_code:
-                subject = f"cannot add partitions to topic {result.name} on the target"
+                subject = f"cannot add partitions to topic {result.name} on the target cluster"
                 failures[result.name] = refusal(subject, result.error_code, result.error_message)
     return failures
 
@@ -107,7 +107,7 @@ def change_settings(
         request = IncrementalAlterConfigsRequest(resources=resources, validate_only=validate_only)
         for result in cluster.ask(request, deadline, lambda response: _codes(response.responses)).responses:
             if result.error_code != errors.NONE:
-                subject = f"cannot change the settings of topic {result.resource_name} on the target"
+                subject = f"cannot change the settings of topic {result.resource_name} on the target cluster"
                 failures[result.resource_name] = refusal(subject, result.error_code, result.error_message)
     return failures
 

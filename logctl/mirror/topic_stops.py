@@ -7,27 +7,27 @@ from typing import Final
 from logctl.errors import AccessDenied, LogctlError
 from logctl.mirror.progress import CopyPosition, PartitionStop, StopCause
 
-_EXCLUDE: Final = "leave the topic out with `logctl mirror run --exclude`"
+_EXCLUDE: Final = "leave the topic out of the mirror with `logctl mirror run --exclude`"
 
 
 def refused(error: LogctlError, right: str, topic: str, side: str = "target") -> PartitionStop:
     """A request failed. `right`: the operation that the request needs on the topic."""
     if isinstance(error, AccessDenied):
-        advice = f"grant the mirror's user {right} on topic {topic} on the {side}"
+        advice = f"grant the mirror's user {right} on topic {topic} on the {side} cluster"
         return PartitionStop(StopCause.NOT_AUTHORIZED, error.message, advice)
-    advice = f"fix the cause of this error, or {_EXCLUDE}; the mirror tries again"
+    advice = f"fix the error of topic {topic} on the {side} cluster, or {_EXCLUDE}; the mirror retries automatically"
     if error.kafka_name == "INVALID_REPLICATION_FACTOR":
-        advice = "start the missing brokers of the target, or give a lower --replication-factor"
+        advice = "start the missing brokers of the target cluster, or give the mirror a lower --replication-factor"
     elif right == "Create":
-        advice = f"create topic {topic} on the target yourself, or {_EXCLUDE}"
+        advice = f"create topic {topic} on the target cluster yourself, or {_EXCLUDE}"
     return PartitionStop(StopCause.TARGET_UNSUITABLE, error.message, advice)
 
 
 def name_too_long(topic: str, target_topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
-        f"with --prefix, topic {topic} would get a name of {len(target_topic)} characters on the target; Kafka's "
-        "limit is 249",
+        f"with --prefix, topic {topic} would get a name of {len(target_topic)} characters on the target cluster; "
+        "Kafka's limit is 249",
         f"{_EXCLUDE}, and copy it with a mirror that has a shorter --source-alias or no prefix",
     )
 
@@ -36,15 +36,15 @@ def loop(topic: str, mirror: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
         f"mirror {mirror} copies topic {topic} in the other direction, so copying it back would be a loop",
-        f"run `logctl mirror failover {mirror}` on the source first, or {_EXCLUDE}",
+        f"run `logctl mirror failover {mirror}` on the source cluster first, or {_EXCLUDE}",
     )
 
 
 def harmful_setting(target_topic: str, harm: str, reason: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
-        f"topic {target_topic} on the target: {harm}; {reason}",
-        f"change the setting with `logctl topic alter {target_topic} --config NAME=VALUE` on the target",
+        f"topic {target_topic} on the target cluster: {harm}; {reason}",
+        f"change the topic setting on the target cluster with `logctl topic alter {target_topic} --config NAME=VALUE`",
     )
 
 
@@ -53,22 +53,23 @@ def too_few_partitions(target_topic: str, present: int, needed: int) -> Partitio
         StopCause.FOREIGN_RECORDS,
         f"topic {target_topic} on the target has records that the mirror did not write, and only {present} of "
         f"the source topic's {needed} partitions",
-        f"delete the topic on the target, or run `logctl topic alter {target_topic} --partitions {needed}` there",
+        f"delete the topic on the target cluster, or run "
+        f"`logctl topic alter {target_topic} --partitions {needed}` there",
     )
 
 
 def not_visible(target_topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
-        f"the target does not yet report topic {target_topic} with the partitions and settings of the source",
-        "check the target with `logctl cluster health`; the mirror tries again",
+        f"the target cluster does not yet report topic {target_topic} with the source topic's partitions and settings",
+        "check the target cluster with `logctl cluster health`; the mirror retries automatically",
     )
 
 
 def source_deleted(topic: str, target_topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.SOURCE_DELETED,
-        f"topic {topic} was deleted on the source",
+        f"topic {topic} was deleted on the source cluster",
         f"delete topic {target_topic} on the target too, or keep it and run the mirror with --exclude {topic}",
     )
 
@@ -78,7 +79,7 @@ def partitions_await_resume(topic: str) -> PartitionStop:
         StopCause.SOURCE_RECREATED,
         f"topic {topic} was created again on the source with more partitions; the mirror adds the new partitions "
         "on the target only after you resume copying the existing partitions",
-        f"run `logctl mirror resume {topic}`",
+        f"run `logctl mirror resume {topic}` to resume copying the topic",
     )
 
 
@@ -86,7 +87,7 @@ def target_deleted(topic: str, target_topic: str, source_id: bytes, deleted_id: 
     """`resumed` only identifies the deleted topic: the new topic has no id yet."""
     return PartitionStop(
         StopCause.TARGET_RECREATED,
-        f"topic {target_topic} was deleted on the target after records were copied",
+        f"topic {target_topic} was deleted on the target cluster after the mirror had copied records to it",
         f"run `logctl mirror resume {topic}` to create the topic and copy it again, or {_EXCLUDE}",
         CopyPosition(source_id, deleted_id, 0, 0),
     )

@@ -70,8 +70,9 @@ def find_reversed(
     names = sorted(set(newest_by_topic.values()))
     if len(names) > 1:
         raise UsageError(
-            f"cannot choose the mirror to reverse: several mirrors copied the topics to the source: {', '.join(names)}",
-            "reverse each of these mirrors separately, with its own --mirror NAME and the same --topic patterns",
+            "cannot choose the mirror to reverse: several mirrors copied the topics to the source cluster: "
+            f"{', '.join(names)}",
+            "reverse one mirror at a time: name it with --mirror NAME, and use the same --topic patterns each time",
         )
     return names[0] if names else None
 
@@ -127,8 +128,9 @@ def records_left_out(partition: TopicPartition, first: CopyPosition) -> Partitio
         f"on the source, partition {number} of {topic} has up to {records:,} record{'s' * (records > 1)} within "
         f"offsets {start} to {end - 1} that the target lacks, after a `mirror resume` of an earlier mirror; this "
         f"mirror starts after these records, at offset {first.source_offset}",
-        f"for a complete copy, stop the mirror and delete topic {topic} on the target, with any records that only the "
-        f"target has; or run `logctl mirror resume {topic}` to continue without the source's records at these offsets",
+        f"for a complete copy, stop the mirror and delete topic {topic} on the target cluster, with any records that "
+        f"only the target has; or run `logctl mirror resume {topic}` to continue without the missing records within "
+        f"source offsets {start} to {end - 1}",
         first._replace(skipped=records),
     )
 

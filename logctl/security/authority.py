@@ -137,7 +137,7 @@ class CertificateAuthority:
         if not any(isinstance(field.value, x509.BasicConstraints) and field.value.ca for field in own.extensions):
             raise UsageError(
                 f"the first certificate in {path} is not that of a CA",
-                "put the certificate authority's own certificate first in the file",
+                f"put the certificate authority's own certificate first in {path}",
             )
         if not own.not_valid_before_utc <= datetime.now(UTC) <= own.not_valid_after_utc:
             period = f"{own.not_valid_before_utc:%F} to {own.not_valid_after_utc:%F}"
@@ -147,7 +147,8 @@ class CertificateAuthority:
             )
         if not {link.issuer for link in self._chain} <= {link.subject for link in self._chain}:
             raise UsageError(
-                f"the certificate chain in {path} is incomplete", "append the certificates up to the root CA"
+                f"the certificate chain in {path} is incomplete",
+                f"append the issuers' certificates, up to the root CA, to {path}",
             )
 
 

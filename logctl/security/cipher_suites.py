@@ -24,7 +24,7 @@ def restrict(context: ssl.SSLContext, suites: Sequence[str]) -> None:
     has_1_2 = bool(of_1_2) and context.minimum_version != ssl.TLSVersion.TLSv1_3
     has_1_3 = not _OF_TLS_1_3.isdisjoint(suites) and context.maximum_version != ssl.TLSVersion.TLSv1_2
     if not has_1_2 and not has_1_3:
-        hint = f"name available suites, for example {_PREFERRED},TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"
+        hint = f"set ssl.cipher.suites to available suites, such as {_PREFERRED},TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"
         problem = "ssl.cipher.suites names no suite that is available with the TLS versions in ssl.enabled.protocols"
         raise UsageError(problem, hint)
     if has_1_3 and _PREFERRED not in suites:

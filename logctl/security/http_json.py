@@ -180,7 +180,7 @@ class JsonService:
                 return self._response(*answer)
             self.close()
             failures.append(f"{url}: {answer[0]} {answer[1]}")
-        hint = "check the URL, and that the service is running"
+        hint = f"check the URL, and that {self.name} is running"
         if self._trust_hint and any(_UNTRUSTED in failure for failure in failures):
             hint = f"{self._trust_hint}; the certificate must name the URL's host"
         raise Unreachable(f"{self.name} cannot be reached at {'; '.join(failures)}", hint)
@@ -206,7 +206,7 @@ class JsonService:
             self.close()
             raise OperationFailed(f"the response of {service} exceeds {_SERVICE_RESPONSE_BYTES_MAX >> 20} MiB")
         if 300 <= status < 400:
-            hint = "logctl does not follow redirects; give the service's final URL"
+            hint = f"logctl does not follow HTTP redirects; give the URL that {service} redirects to"
             raise OperationFailed(f"{service} redirects ({status} {reason})", hint)
         try:
             response = JsonResponse(status, reason, json.loads(data) if data.strip() else None)
@@ -306,7 +306,7 @@ def provider_location(url: str, setting: str, ca_file: str = "") -> JsonEndpoint
         return urllib.request.url2pathname(parts.path)
     is_private = parts.scheme == "https" or (parts.scheme == "http" and parts.hostname in _LOOPBACK)
     if not is_private or not parts.hostname or parts.username is not None:
-        raise UsageError(f"{setting} must be https://HOST/PATH or file:PATH", "http is accepted for localhost only")
+        raise UsageError(f"{setting} must be https://HOST/PATH or file:PATH", "an http:// URL must point to localhost")
     return JsonEndpoint(url, ca_file)
 
 

@@ -53,7 +53,8 @@ def _parsed(text: str) -> list[_Rule]:
         found = _RULE.match(text, at)
         if found is None:
             raise UsageError(
-                f"{SETTING}: {text[at:]!r} is not a valid rule", "a rule is DEFAULT or RULE:PATTERN/NAME/[L|U]"
+                f"{SETTING}: {text[at:]!r} is not a valid rule",
+                "a principal mapping rule is DEFAULT or RULE:PATTERN/NAME/[L|U]",
             )
         at = found.end()
         if found["default"]:

@@ -106,7 +106,7 @@ def from_file(path: str, purpose: str, *, private: bool = True) -> str:
     try:
         return decoded(data, path).rstrip("\n")
     except UsageError:  # which names a byte of the secret
-        raise UsageError(f"{purpose}: {path} is not valid UTF-8", "save the file as UTF-8") from None
+        raise UsageError(f"{purpose}: {path} is not valid UTF-8", f"save {path} as UTF-8") from None
 
 
 def refuse_open_to_others(path: str, status: os.stat_result, purpose: str) -> None:
@@ -124,7 +124,7 @@ def _from_keyring(place: str, purpose: str) -> str:
     service, slash, user = place.rpartition("/")
     if not slash or not service or not user:
         raise UsageError(
-            f"{purpose}: keyring:{place} does not name an entry", "write the reference as keyring:SERVICE/USER"
+            f"{purpose}: keyring:{place} does not name an entry", "write the secret's source as keyring:SERVICE/USER"
         )
     try:
         import keyring

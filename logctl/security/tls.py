@@ -239,8 +239,8 @@ def _content(store: Store) -> bytes:
         path = store.path
         raise UsageError(
             f"{_where(store)} is in JCEKS, a format that only Java reads",
-            f"convert the store: keytool -importkeystore -srckeystore {path} -destkeystore {path}.p12 -deststoretype "
-            "PKCS12",
+            f"convert the JCEKS file to PKCS12: keytool -importkeystore -srckeystore {path} -destkeystore {path}.p12 "
+            "-deststoretype PKCS12",
         )
     return data
 

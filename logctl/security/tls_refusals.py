@@ -44,7 +44,7 @@ def explain(error: ssl.SSLError, place: str, host: str, *, identified: bool, gre
     if isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError):  # the latter in early releases of Python 3.11
         return hung_up(place)
     if greeting.startswith(b"HTTP"):
-        return Unreachable(f"{place}: the server speaks HTTP, not TLS", "check the port number")
+        return Unreachable(f"{place}: the server speaks HTTP, not TLS", "use the port of a Kafka listener")
     if reason in _OTHER_PROTOCOL:
         return Unreachable(f"{place}: the server does not speak TLS", _NO_TLS_HINT)
     if "PROTOCOL" in reason or "VERSION" in reason:

@@ -130,7 +130,7 @@ class Service:
         if expected and cluster_id != expected:
             raise Declined(
                 f"service {self.name} expects cluster {expected}, but {self._setup.bootstrap} is cluster {cluster_id}",
-                "check the bootstrap address and the context",
+                f"check that the bootstrap address and the context name cluster {expected}",
             )
         self._describe(cluster_id=cluster_id)
 
@@ -157,7 +157,10 @@ class Service:
         text, advice = problem or (None, None)
         with self._lock:
             if (text, advice) != (self._description.problem, self._description.advice):
-                self.log("problem", f"Problem: {text}; {advice}" if problem else "The service no longer has a problem")
+                self.log(
+                    "problem",
+                    f"Problem: {text}; {advice}" if problem else "The service's last reported problem has ended",
+                )
                 with suppress(OSError):  # a full disk must not end the service
                     self._describe(problem=text, advice=advice)
 

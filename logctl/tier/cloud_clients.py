@@ -41,11 +41,11 @@ class BucketClients:
             self._options["root_certificate"] = from_file(path, "ca_file", private=False)
             if "-----BEGIN CERTIFICATE-----" not in self._options["root_certificate"]:
                 message = f"the ca_file {path} in the remote store's URL holds no certificate"
-                raise UsageError(message, "name a file in PEM format")
+                raise UsageError(message, "set ca_file to a CA certificate file in PEM format")
         self._account = url.parameters.get("account") or os.environ.get("AZURE_STORAGE_ACCOUNT_NAME")
         if url.scheme == "az" and not self._account:
             message = f"the remote store's URL {url.place} lacks the Azure storage account name"
-            raise UsageError(message, "add ?account=NAME to the URL")
+            raise UsageError(message, "add ?account=NAME to the remote store's URL")
         self._built: dict[float, Bucket] = {}
 
     def client(self, timeout_s: float) -> Bucket:

@@ -51,25 +51,25 @@ class CloudFailure(NamedTuple):
         """`store`: its URL and endpoint. `action`: a noun, such as "an upload"."""
         answer = " ".join(filter(None, (f"HTTP {self.status}" if self.status else "", self.code)))
         if self.code in ("NoSuchBucket", "ContainerNotFound"):
-            hint = "Create the bucket, or correct the URL"
+            hint = "Create the bucket, or correct the remote store's URL"
             return StoreFault(f"The bucket of the remote store {store} does not exist", hint)
         if self.code in _REGION_CODES or "redirect without LOCATION" in self.text:
-            hint = "Name the bucket's region in the URL: ?region=NAME"
+            hint = "Name the bucket's region in the remote store's URL: ?region=NAME"
             return StoreFault(f"The bucket of the remote store {store} is in another region", hint)
         if self.code == "RequestTimeTooSkewed":
             hint = "Set this machine's clock to the correct time"
             return StoreFault(f"The clocks of this machine and of the remote store {store} differ too much", hint)
         if self.is_refusal:
-            hint = "Check that the credentials are valid and allow reading, writing, listing and deleting objects"
+            hint = "Check that the remote store's credentials are valid and may read, write, list and delete objects"
             return StoreFault(f"The remote store {store} refused {action} ({answer})", hint)
         if answer:
-            hint = "Check the state of the storage service" if self.status >= 500 else "Check the URL and its endpoint"
+            hint = "Check the remote store's " + ("service status" if self.status >= 500 else "URL and endpoint")
             return StoreFault(f"The remote store {store} answered {action} with {answer}", hint)
         for pattern, reason in _NETWORK:
             if re.search(pattern, self.text):
-                hint = "Check the endpoint, the network and the storage service"
+                hint = "Check the remote store's endpoint, the network, and that the storage service is running"
                 return StoreFault(f"The remote store {store} cannot be reached for {action}: {reason}", hint)
-        hint = "Check the URL and the credentials"
+        hint = "Check the remote store's URL and credentials"
         return StoreFault(f"The remote store {store} cannot be used for {action}: {self._first_line(secrets)}", hint)
 
     def _first_line(self, secrets: Iterable[str]) -> str:

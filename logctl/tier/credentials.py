@@ -52,7 +52,7 @@ class StoreCredentials:
         self.secrets = own if own or self._profile or scheme != "s3" else of_plugin
         for one, other in (names.S3_PROFILE, names.S3_KEY_ID), (names.AZURE_KEY, names.AZURE_SAS_TOKEN):
             if one in given and other in own:
-                raise UsageError(f"{one} and {other} are both set", "remove one of the two settings")
+                raise UsageError(f"{one} and {other} are both set", f"remove either {one} or {other}")
         if scheme == "s3" and not self.secrets:
             require_packages(f"tiered storage in s3:// without {names.S3_KEY_ID}", {"botocore": "botocore"})
         elif scheme == "s3" and not {names.S3_KEY_ID, names.S3_SECRET_KEY} <= self.secrets.keys():
@@ -131,12 +131,13 @@ class _AwsChain:
 
 def _secret(name: str, text: str) -> str:
     def refuse_prompt(purpose: str) -> str:
-        hint = "use env:NAME, file:PATH or keyring:SERVICE/USER"
+        hint = f"set {name} to env:NAME, file:PATH or keyring:SERVICE/USER"
         raise UsageError(f"{purpose}: a node cannot prompt for a secret", hint)
 
     secret = secret_sources.resolve(text, name, refuse_prompt).reveal().strip()
     if not secret or not (name == names.GCS_CREDENTIALS or (secret.isascii() and secret.isprintable())):
-        raise UsageError(f"{name} is empty, or is not one line of ASCII characters", "check the value or its source")
+        hint = f"check the value of {name}, or the variable, file or keyring entry that it names"
+        raise UsageError(f"{name} is empty, or is not one line of ASCII characters", hint)
     return secret
 
 

@@ -69,7 +69,7 @@ def apache_obstacle(settings: Mapping[str, str], version: str, metadata_level: i
     elif (scheme := parse_url(url).scheme) not in ("file", "s3"):
         return TierObstacle(
             f"logctl cannot set up Apache Kafka's tiered storage for a {scheme}:// store",
-            "keep running the nodes on logctl's broker engine",
+            f"to use a {scheme}:// store, keep the nodes on logctl's broker engine",
         )
     elif scheme != "file":
         return TierObstacle(
@@ -80,7 +80,8 @@ def apache_obstacle(settings: Mapping[str, str], version: str, metadata_level: i
         return TierObstacle(
             f"Aiven's tiered storage plugin from Maven needs Apache Kafka {_RELEASE}, which cannot read this "
             "cluster's newer metadata.version",
-            f"set {PLUGIN_PATH} to a build of the plugin that loads in Apache Kafka 4.4, and run that version",
+            f"set {PLUGIN_PATH} to a build of Aiven's tiered storage plugin that loads in Apache Kafka 4.4, and "
+            "run Apache Kafka 4.4",
         )
     if needs_fetched_plugin(settings) and not is_release:
         return TierObstacle(
@@ -108,14 +109,14 @@ def logctl_obstacle(settings: Mapping[str, str]) -> TierObstacle | None:
     if settings.get(_METADATA_CLASS, "").strip().rpartition(".")[2] not in ("", "TopicBasedRemoteLogMetadataManager"):
         return TierObstacle(
             f"logctl cannot read the list of remote segments kept by the custom class in the setting {_METADATA_CLASS}",
-            "keep Apache Kafka as the engine",
+            "keep running the nodes on Apache Kafka",
         )
     return _of_plugin(settings) if _is_set(settings, PLUGIN_CLASS) else None
 
 
 def _of_plugin(settings: Mapping[str, str]) -> TierObstacle | None:
     """None if the operator's plugin has logctl's object layout, in the store of remote.log.storage.url if it is set."""
-    remedy = "logctl and Apache Kafka share a store only through Aiven's plugin, without compression and encryption"
+    remedy = "logctl and Apache Kafka share a remote store only via Aiven's plugin, without compression or encryption"
     try:
         found = plugin_store(settings)
     except UsageError as error:
@@ -123,7 +124,7 @@ def _of_plugin(settings: Mapping[str, str]) -> TierObstacle | None:
     if found and (url := own_url(settings)) and _place(found) != _place(parse_url(url)):
         return TierObstacle(
             f"rsm.config.* names the store {_place(found)}, but {URL_SETTING} names {_place(parse_url(url))}",
-            "name the same folder, or the same bucket and prefix, in both settings",
+            f"name the same folder, or the same bucket and prefix, in rsm.config.* and {URL_SETTING}",
         )
     return None
 

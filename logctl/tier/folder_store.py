@@ -108,13 +108,13 @@ class FolderStore:
         except OSError as error:
             if isinstance(error, FileNotFoundError) and not os.path.isdir(self._root):
                 hint = (
-                    "Mount the folder's volume, or move the folder back. Create an empty folder only if no segment "
-                    "has been uploaded yet"
+                    "Mount the volume of the tiered storage folder, or move the folder back. Create an empty folder "
+                    "only if no segment has been uploaded yet"
                 )
                 raise StoreFault(f"The folder {self._root} of tiered storage does not exist", hint) from None
             if isinstance(error, FileNotFoundError) and key is not None:
                 raise ObjectMissing(self.url, key) from None
-            hint = "Check the folder's permissions and the free space of its volume"
+            hint = "Check the tiered storage folder's permissions and the free space of its volume"
             message = f"The tiered storage path {error.filename or self._root} cannot be {verb}: {error.strerror}"
             raise StoreFault(message, hint) from None
 

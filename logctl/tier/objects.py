@@ -26,7 +26,7 @@ INDEXES: Final = ".indexes"
 MANIFEST: Final = ".rsm-manifest"
 CHUNK_BYTES: Final = 4 << 20
 """The unit in which the plugin reads the batches; plain objects have no such structure."""
-VERIFY_HINT: Final = f"Find all damaged objects with {VERIFY_COMMAND}"
+VERIFY_HINT: Final = f"Find all damaged objects in the remote store with {VERIFY_COMMAND}"
 _MANIFEST_MAX_BYTES: Final = 4 << 20
 _TOPIC_FOLDER: Final = re.compile(r"([a-zA-Z0-9._-]+)-([\w-]{22})", re.ASCII)
 
@@ -135,7 +135,7 @@ def read_manifest(store: ObjectStore, key: str) -> Manifest:
             raise TransformedSegment(
                 f"logctl cannot read the remote segment with the manifest {key} in {store.url}: Apache Kafka's tiered "
                 "storage plugin compressed or encrypted the segment",
-                "Run this cluster on Apache Kafka",
+                "To read compressed or encrypted remote segments, run this cluster on Apache Kafka",
             )
         manifest = _manifest_in(document)
     except (ValueError, OverflowError, LookupError, TypeError, AttributeError, RecursionError):

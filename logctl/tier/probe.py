@@ -11,7 +11,7 @@ from logctl.tier.store import ObjectMissing, ObjectStore, StoreFault
 def probe(store: ObjectStore) -> None:
     """Write, read, list and delete one small object. Raises StoreFault."""
     folder, data = f"logctl-probe-{os.urandom(8).hex()}", os.urandom(32)
-    key, hint = f"{folder}/probe", "Use a store with read-after-write consistency"
+    key, hint = f"{folder}/probe", "Use a remote store with read-after-write consistency"
     store.put(key, [data], len(data))
     try:
         if store.get(key, 1, len(data)) != data[1:] or [one.key for one in store.objects(folder)] != [key]:

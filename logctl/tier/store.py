@@ -25,7 +25,7 @@ class ObjectMissing(ObjectDamaged):
     """The store has answered, and has no such object. A missing bucket is a plain StoreFault."""
 
     def __init__(self, url: str, key: str) -> None:
-        hint = f"Find all missing objects with {VERIFY_COMMAND}"
+        hint = f"Find all objects missing from the remote store with {VERIFY_COMMAND}"
         super().__init__(f"The object {key} is missing from the remote store {url}", hint)
 
 

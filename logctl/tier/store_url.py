@@ -83,13 +83,16 @@ def parse_url(text: str) -> StoreUrl:
     try:
         path = unquote(parts.path, errors="strict")
     except UnicodeError:
-        hint = "write a percent sign as %25"
+        hint = "write a percent sign in the remote store's URL as %25"
         raise UsageError("the path in the remote store's URL is not valid UTF-8", hint) from None
     if not path.isprintable():
         raise UsageError("the path in the remote store's URL has a control character", _FORMS)
     if parts.scheme == "file":
         if parts.netloc not in ("", "localhost") or not path.startswith("/"):
-            raise UsageError("a file:// URL needs an absolute path", "write file:///PATH, with three slashes")
+            raise UsageError(
+                "a file:// URL needs an absolute path",
+                "write the remote store's URL as file:///PATH, with three slashes",
+            )
         return StoreUrl("file", "", path.rstrip("/") or "/", parameters)
     if not _BUCKET.fullmatch(parts.netloc):
         hint = f"write {parts.scheme}://BUCKET/PREFIX, and a server's address as ?endpoint=https://HOST:PORT"
@@ -121,7 +124,10 @@ def _parameters(parts: SplitResult) -> dict[str, str]:
             hint = f"the parameters of {parts.scheme}:// are {', '.join(sorted(known))}"
             raise UsageError(f"the remote store's URL has the unknown parameter {name[:40]!r}", hint)
         if name in found:
-            raise UsageError(f"the remote store's URL has the parameter {name} twice", "give it once")
+            raise UsageError(
+                f"the remote store's URL has the parameter {name} twice",
+                f"give the parameter {name} only once in the remote store's URL",
+            )
         pattern, form = _VALUES[name]
         is_valid = value.isprintable() and re.fullmatch(pattern, value, re.ASCII)
         if not is_valid or (name == "endpoint" and not _is_address(value)):
@@ -129,7 +135,8 @@ def _parameters(parts: SplitResult) -> dict[str, str]:
             raise UsageError(f"the parameter {name} in the remote store's URL must be {form}", hint)
         found[name] = value
     if "sse_kms_key_id" in found and not found.get("sse", "").startswith("aws:kms"):
-        raise UsageError("the parameter sse_kms_key_id has no effect without sse=aws:kms", "add &sse=aws:kms")
+        hint = "add &sse=aws:kms to the remote store's URL"
+        raise UsageError("the parameter sse_kms_key_id has no effect without sse=aws:kms", hint)
     return found
 
 

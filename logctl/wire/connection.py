@@ -217,7 +217,7 @@ class ClientConversation:
         if not self.pending or self.pending[0].correlation_id != number:
             raise OperationFailed(
                 f"{self._peer} sent a response with the unexpected correlation id {number}",
-                "the response matches no request; check the port number, and any proxy in front of the broker",
+                "the broker's response matches no request; check the broker's port, and any proxy in front of it",
             )
         _, version, request, context = self.pending[0]
         try:

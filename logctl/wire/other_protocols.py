@@ -12,10 +12,9 @@ def not_kafka(peer: str, start: bytes) -> Unreachable:
             f"{peer}: speaks TLS, but logctl connected in plaintext",
             "set security.protocol=SSL (or SASL_SSL), or use the port of a PLAINTEXT listener",
         )
+    hint = "check that the port number is that of a Kafka listener"
     if start in (b"HTTP", b"<htm", b"<!DO"):
-        return Unreachable(f"{peer}: speaks HTTP, not the Kafka protocol", "check the port number")
+        return Unreachable(f"{peer}: speaks HTTP, not the Kafka protocol", hint)
     if start[:3] == b"SSH":
-        return Unreachable(f"{peer}: speaks SSH, not the Kafka protocol", "check the port number")
-    return Unreachable(
-        f"{peer}: does not speak the Kafka protocol (its response began with {start!r})", "check the port number"
-    )
+        return Unreachable(f"{peer}: speaks SSH, not the Kafka protocol", hint)
+    return Unreachable(f"{peer}: does not speak the Kafka protocol (its response began with {start!r})", hint)

@@ -51,8 +51,8 @@ def test_a_missing_api_is_reported_with_the_release_that_has_it() -> None:
 @pytest.mark.parametrize(
     ("offered", "hint"),
     [
-        ((9, 11), "upgrade logctl: a newer release may support these versions"),
-        ((0, 0), "the cluster is too old for this request"),
+        ((9, 11), "upgrade logctl: a newer release may support the cluster's versions of the DeleteTopics API"),
+        ((0, 0), "the cluster is too old for logctl's DeleteTopics requests"),
     ],
 )
 def test_incompatible_versions_are_reported(offered: tuple[int, int], hint: str) -> None:

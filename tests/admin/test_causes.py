@@ -337,7 +337,8 @@ def test_a_dead_broker_comes_before_a_critical_forecast_and_groups(free):
 
 
 @pytest.mark.parametrize(
-    ("rounds", "detail"), [(1, "space is being freed (50.0 GiB)"), (13, "space is being freed"), (14, "the largest")]
+    ("rounds", "detail"),
+    [(1, "disk space is being freed (50.0 GiB)"), (13, "disk space is being freed"), (14, "the largest")],
 )
 def test_deleted_segments_are_awaited_and_nothing_more_is_deleted(rounds, detail):
     [cause] = causes(**sampled((60 * GIB, 9 * GIB), *[(10 * GIB, 9 * GIB)] * rounds), retention=RULES)
@@ -368,7 +369,7 @@ def test_growth_that_is_no_forecast(samples, rules):
 
 def test_lasting_growth_of_other_files_is_not_blamed_on_a_topic():
     [cause] = causes(**sampled(*[(GIB, free) for _, free in growing(GIB)], every_s=30.0), retention=RULES)
-    assert "other data fills the volume" in cause["detail"]
+    assert "files other than Kafka's logs fill the volume" in cause["detail"]
     assert commands(cause) == ["logdir list"]
 
 
@@ -453,7 +454,7 @@ def test_a_group_name_stays_one_argument():
         (backlog("stopped", member=None, rates=(0.0, 0.0)), [("info", "Group fraud has stopped")]),
         (backlog("stopped")._replace(rebalancing=True), [("warning", "Group fraud is stalled")]),
         (backlog("stopped"), []),
-        (backlog("warning", start=5100), [("critical", "Group fraud has lost records")]),
+        (backlog("warning", start=5100), [("critical", "Group fraud has lost unread records")]),
     ],
 )
 def test_the_cause_of_a_backlog(group, expected):

@@ -111,7 +111,10 @@ def test_a_file_of_kafka_leader_election_is_read() -> None:
         ('{"partitions": [{"partition": 0}]}', r"f, partitions\[0\]: `topic` is missing"),
         ('{"partitions": [{"topic": "a", "partition": true}]}', r"f, partitions\[0\]: `partition`"),
         ('{"partitions": [{"topic": "a", "partition": 0}, {"topic": "a", "partition": 0}]}', "a:0 is listed twice"),
-        ('{"partitions": [7]}', r"f, partitions\[0\]: the entry must be a JSON object with `topic` and `partition`"),
+        (
+            '{"partitions": [7]}',
+            r"f, partitions\[0\]: a partition entry must be a JSON object with `topic` and `partition`",
+        ),
     ],
 )
 def test_an_error_in_a_file_is_reported_with_its_position(text: str, complaint: str) -> None:

@@ -33,8 +33,8 @@ def steady(
     ("looks", "known", "word", "reason"),
     [
         # one look
-        (window(1, (10, 10)), READ, "ok", "all records are read"),
-        (window(1, (10, 10)), UNREAD, "ok", "all records are read"),
+        (window(1, (10, 10)), READ, "ok", "the group has read all records"),
+        (window(1, (10, 10)), UNREAD, "ok", "the group has read all records"),
         (window(1, (5, 10)), UNREAD, "stopped", "no member is assigned, and 5 records are unread"),
         (window(1, (9, 10)), UNREAD, "stopped", "no member is assigned, and 1 record is unread"),
         (window(1, (5, 10)), READ, None, "5 records unread; a lag trend needs more than one sample"),
@@ -54,7 +54,7 @@ def steady(
             "the committed offset 50 is beyond the end offset 10: records were lost",
         ),
         # what a transaction left behind is no lag
-        (window(1, (9, 10)), LagFacts(True, 0, 10, lag=0), "ok", "all records are read"),
+        (window(1, (9, 10)), LagFacts(True, 0, 10, lag=0), "ok", "the group has read all records"),
         # no member reads, or no offset moves
         (window(10, (5, 10), (5, 20), (5, 30)), UNREAD, "stopped", "no member is assigned, and 25 records are unread"),
         (
@@ -85,7 +85,7 @@ def steady(
         ),
         # backwards
         (window(5, (50, 60), (20, 60)), READ, "rewinding", "the committed offset went back from 50 to 20"),
-        (window(5, (50, 60), (20, 60), (60, 60)), READ, "ok", "all records are read"),
+        (window(5, (50, 60), (20, 60), (60, 60)), READ, "ok", "the group has read all records"),
         (window(5, (50, 90), (20, 90), (55, 90), (85, 90)), READ, "ok", "the lag fell from 40 to 5 records"),
         # a consumer that is no member: offsets are committed, so records are read
         (window(5, (10, 90), (40, 90), (60, 90), (80, 90)), UNREAD, "ok", "the lag fell from 50 to 10 records"),
@@ -179,6 +179,6 @@ def test_a_group_is_as_well_as_its_worst_partition() -> None:
     judged = judge_group([("t-0", fine), ("t-1", dead), ("t-2", dead), ("t-3", slow)], [0, 5, 6, 2])
     assert (judged.word, judged.reason, judged.commit_rate) == ("stopped", "t-1: nobody (and 1 more partition)", 11.0)
     assert judge_group([("t-0", fine), ("t-1", unknown)], [0, None])[:2] == (None, "t-1: no offset has been committed")
-    assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "all records are read")
+    assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "the group has read all records")
     assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "the group keeps up")
     assert judge_group([], [])[:2] == (None, "no offset has been committed")

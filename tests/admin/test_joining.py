@@ -73,7 +73,7 @@ def test_without_a_leader_no_node_joins() -> None:
         with pytest.raises(OperationFailed, match="no leader"):
             asked(scripted)
         scripted.answer("DescribeQuorum", answer(hosts=()))
-        with pytest.raises(OperationFailed, match="does not report the addresses of its voters"):
+        with pytest.raises(OperationFailed, match="does not report the addresses of its metadata quorum voters"):
             asked(scripted)
 
 

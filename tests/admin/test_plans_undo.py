@@ -130,8 +130,10 @@ def test_steps_without_an_undo_are_named_and_the_others_undone() -> None:
     back = TakeBack(record(plan, {0: "done", 1: "done"})).plan(seen(a=RED, b=RED))
     assert [step.sentence for step in back.steps] == ["paint a white"]
     assert [change.resource for change in back.changes] == [A]
-    assert back.warnings == ("not undone: paint b red: the step is irreversible",)
-    with pytest.raises(OperationFailed, match="1ngc cannot be undone: paint b red: the step is irreversible"):
+    assert back.warnings == ("not undone: paint b red: this step of the plan is irreversible",)
+    with pytest.raises(
+        OperationFailed, match="1ngc cannot be undone: paint b red: this step of the plan is irreversible"
+    ):
         TakeBack(record(plan, {1: "done"})).plan(seen(a=WHITE, b=RED))
 
 
@@ -139,7 +141,7 @@ def test_a_secret_that_was_there_cannot_be_put_back() -> None:
     plan = fake_resources.painting("a")
     hidden = Undo("toy.paint", "paint a as it was", {"name": "a", "colour": Secret("canary")})
     plan = plan._replace(steps=(plan.steps[0]._replace(undo=hidden),))
-    with pytest.raises(OperationFailed, match="the previous value is a secret, which is not kept"):
+    with pytest.raises(OperationFailed, match="the value to restore is a secret, which is not kept"):
         TakeBack(record(plan, {0: "done"})).plan(seen(a=RED))
 
 

@@ -130,7 +130,7 @@ def test_only_differences_are_changed_and_undo_has_the_old_values() -> None:
     assert step.undo.arguments["limits"] == {"producer_byte_rate": 1024}
     assert plan.notes == (
         "consumer_byte_rate is already 4 KiB/s for user alice",
-        "request_percentage is not limited for user alice",
+        "no request_percentage quota is set for user alice",
     )
     assert plan.risk is Risk.SAFE
 
@@ -163,7 +163,7 @@ def test_a_misspelt_user_is_reported() -> None:
     alice, typo = Subject((("user", "alice"),)), Subject((("user", "alcie"),))
     every = {EVERY: {"subjects": [{"entity": alice.entity(), "limits": {"producer_byte_rate": 5000.0}}]}}
     plan = ChangeQuota(typo, {"producer_byte_rate": None}).plan(Snapshot("cluster", states=every))
-    assert plan.notes == ("producer_byte_rate is not limited for user alcie (did you mean user=alice?)",)
+    assert plan.notes == ("no producer_byte_rate quota is set for user alcie (did you mean user=alice?)",)
 
 
 # -- explaining them ---------------------------------------------------------------------------------------------------

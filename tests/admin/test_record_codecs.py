@@ -134,10 +134,10 @@ def doubling(levels):
     [
         ({"type": "array", "items": "null"}, zigzag(2**60) + b"\0", "expands to more values than"),
         (doubling(40), b"", "expands to more values than"),
-        ("string", zigzag(2**60), "the data ends too early"),
+        ("string", zigzag(2**60), "the Avro data ends too early"),
         (LIST, b"\2" * 100_000, "nested more than 100 levels deep"),
         (MONEY, zigzag(9999) + b"\1" * 9999, "more than 30 digits"),
-        ({"type": "map", "values": "int"}, b"\4\2k\2\2k\4\0", "the map has this key twice"),
+        ({"type": "map", "values": "int"}, b"\4\2k\2\2k\4\0", "the Avro map has a duplicate key"),
     ],
     ids=range(6),
 )
@@ -190,7 +190,7 @@ def test_protobuf_comes_back_as_it_was_given(protobuf):
     ("text", "message"),
     [
         ('{"lines":{"1":{"m":1}}}', '$.lines["1"].m: the schema has no field "m"'),
-        ('{"lines":{"1":{},"01":{}}}', '$.lines["01"]: the map has this key twice'),
+        ('{"lines":{"1":{},"01":{}}}', '$.lines["01"]: the Avro map has a duplicate key'),
         ('{"order_id":1,"orderId":2}', "$.orderId: the field cannot be given together with the field order_id"),
         ('{"card":"x","cash":true}', "$.cash: the field cannot be given together with the field card"),
         ('{"share":16777217}', "$.share: a floating-point number of 32 bits would round"),

@@ -137,7 +137,7 @@ def test_schemas_in_files(tmp_path: Path) -> None:
     compiled.write_bytes(descriptor_pb2.FileDescriptorSet(file=[protobuf_file()]).SerializeToString())
     found = PayloadDecoder(RecordSchemas(file=f"{compiled}:shop.Order.Line")).decode(LINE)
     assert json.loads(found.text)["id"] == "5"
-    with pytest.raises(UsageError, match=r"the schema has no message shop\.None"):
+    with pytest.raises(UsageError, match=r"the Protobuf schema has no message type shop\.None"):
         RecordSchemas(file=f"{compiled}:shop.None")
 
 
@@ -167,7 +167,9 @@ def test_numbers_are_those_of_the_usual_serializers() -> None:
     decoder = PayloadDecoder()
     assert decoder.decode((-5).to_bytes(8, "big", signed=True), "numbers").text.splitlines()[0] == "long    -5"
     assert decoder.decode(b"\x3f\xf8\0\0\0\0\0\0", "numbers").text.splitlines()[1] == "double  1.5"
-    assert decoder.decode(b"abc", "numbers").reason.endswith("numbers have 1, 2, 4 or 8 bytes, but the data has 3")
+    assert decoder.decode(b"abc", "numbers").reason.endswith(
+        "numbers have 1, 2, 4 or 8 bytes, but the record data has 3 bytes"
+    )
 
 
 def test_a_page_has_the_beginning_of_a_large_payload() -> None:

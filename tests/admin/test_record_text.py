@@ -102,7 +102,7 @@ def test_a_json_line_may_leave_everything_out_and_hold_documents() -> None:
         (b'{"value": "eA==", "value_encoding": "rot13"}', "value_encoding must be 'base64' or 'hex'"),
         (b'{"headers": [["a", "b"]]}', "a header must be an object"),
         (b'{"headers": 1}', "headers must be a list"),
-        (b'{"key": "a"}', "line 4: the field 'value' is missing"),
+        (b'{"key": "a"}', "line 4: the JSON record has no field 'value'"),
     ],
 )
 def test_a_json_line_that_is_wrong_is_named_with_its_field(line: bytes, complaint: str) -> None:

@@ -161,7 +161,7 @@ def test_an_unusable_ca_is_refused(tmp_path: Path) -> None:
     trusted = {"k1": (tmp_path / "other" / "ca.pem").read_text()}
     with pytest.raises(UsageError, match="is not the CA of k1"):
         SiteSecurity("id", rsa_authority(tmp_path)).check(trusted)
-    with pytest.raises(UsageError, match="its CA is not in"):
+    with pytest.raises(UsageError, match="its certificate authority \\(CA\\) files are not in"):
         SiteSecurity("id").check(trusted)
     (tmp_path / "other" / "ca.key").replace(tmp_path / "ca.key")
     with pytest.raises(LogctlError, match="is not the key of"):

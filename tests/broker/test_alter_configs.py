@@ -70,10 +70,17 @@ def test_the_older_request_replaces_the_whole_set(node: Assembled, version: int)
     ("broker", "name", "value", "says"),
     [
         (
-            "", "log.retention.ms", "soon",
+            "",
+            "log.retention.ms",
+            "soon",
             "log.retention.ms cannot be 'soon': the value is not a whole number of 64 bits",
         ),
-        ("", "log.retention.ms", "0", "log.retention.ms cannot be '0': this value would delete every record at once"),
+        (
+            "",
+            "log.retention.ms",
+            "0",
+            "log.retention.ms cannot be '0': a retention time of 0 would delete every record at once",
+        ),
         ("", "message.max.bytes", "-1", "message.max.bytes cannot be '-1': the value must be at least 0"),
         ("1", "log.dirs", "/x", "log.dirs can be changed in the settings file only, with a restart"),
         ("1", "num.partitions", "2", "num.partitions can be changed in the settings file only, with a restart"),
@@ -123,9 +130,9 @@ def test_the_diary_names_what_changed_and_what_has_no_effect(node: Assembled) ->
     change(node, TOPIC, "orders", ("retention.ms", DELETE, None), ("cleanup.policy", SET, "compact"))
     assert node.said("settings") == [
         "Settings of topic orders changed: preallocate=true, retention.ms=7",
-        "preallocate is stored, but this node does not act on it (topic orders)",
+        "the setting preallocate is stored, but this node does not act on it (topic orders)",
         "Settings of all brokers changed: log.cleaner.threads=2",
-        "log.cleaner.threads is stored, but this node does not act on it (all brokers)",
+        "the setting log.cleaner.threads is stored, but this node does not act on it (all brokers)",
         "Settings of broker 1 changed: my.key=(not shown)",
         "my.key is an unknown setting; it is stored, but has no effect (broker 1)",
         "Settings of topic orders changed: cleanup.policy=compact, retention.ms reset to its default",
@@ -135,7 +142,9 @@ def test_the_diary_names_what_changed_and_what_has_no_effect(node: Assembled) ->
 def test_a_new_or_deleted_topic_is_no_change_of_settings(node: Assembled) -> None:
     create(node, "payments", retention_ms="7", preallocate="true")
     node.ask(DeleteTopicsRequest(topics=[DeleteTopicState(name="payments")]), 6)
-    assert node.said("settings") == ["preallocate is stored, but this node does not act on it (topic payments)"]
+    assert node.said("settings") == [
+        "the setting preallocate is stored, but this node does not act on it (topic payments)"
+    ]
 
 
 def test_settings_hold_after_a_restart(node: Assembled) -> None:

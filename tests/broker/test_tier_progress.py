@@ -56,4 +56,6 @@ def test_a_failed_upload_names_the_longest_pause():
     node.tiered()
     node.store.is_away = True
     node.write(4)
-    assert [one.hint for one in node.state().failures] == ["The broker tries again, with pauses of at most 30 s"]
+    assert [one.hint for one in node.state().failures] == [
+        "The broker retries the failed tiered storage task, with pauses of at most 30 s"
+    ]

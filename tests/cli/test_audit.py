@@ -149,7 +149,8 @@ def test_a_step_without_an_undo_is_reported(shell: Shell, name: str) -> None:
     shell("topic", "delete", name, "-y")
     refused = shell("audit", "undo", "last", "-y", code=1)
     assert (
-        f"cannot be undone: delete topic {name}, its 1 partition and every record in it: the step is irreversible"
+        f"cannot be undone: delete topic {name}, its 1 partition and every record in it: "
+        "this step of the plan is irreversible"
         in (refused.err)
     )
 
@@ -188,7 +189,8 @@ def test_ctrl_c_reports_what_was_done_and_how_to_resume(shell: Shell, name: str)
     assert interrupted.err == (
         "interrupted: 0 of 1 change done and verified\n"
         f"  change not made, or its request not answered yet: topic {name}\n"
-        f"hint: continue with `logctl audit resume {plan['name']}`, or undo the completed steps with "
+        f"hint: continue the unfinished change with `logctl audit resume {plan['name']}`, "
+        "or undo the completed steps with "
         f"`logctl audit undo {plan['name']}`\n"
     )
     shell("audit", "resume", plan["name"])
@@ -197,7 +199,7 @@ def test_ctrl_c_reports_what_was_done_and_how_to_resume(shell: Shell, name: str)
 
 def test_ctrl_c_before_the_first_step_changed_nothing(shell: Shell, name: str) -> None:
     done = shell("topic", "create", name, code=130, kill=Kill(0, "interrupted"))
-    assert (done.err, shell.states()) == ("interrupted: nothing was changed\n", [])
+    assert (done.err, shell.states()) == ("the command was interrupted; nothing was changed\n", [])
 
 
 # -- the journal as a condition ----------------------------------------------------------------------------------------
@@ -377,7 +379,7 @@ def test_a_change_is_confirmed_at_the_terminal(
     assert (
         f"about to delete topic {name}, its 1 partition and every record in it [destructive, cannot be undone]" in said
     )
-    assert ("interrupted: nothing was changed" in said) == (code == 130)
+    assert ("the command was interrupted; nothing was changed" in said) == (code == 130)
 
 
 def at_a_terminal(shell: Shell, answer: str, prompt: str, *arguments: str) -> tuple[str, int]:

@@ -118,7 +118,7 @@ def test_a_name_that_was_meant_is_suggested(logctl: Logctl, topic: str) -> None:
         (["list", "--entity-type", "topics", "--entity-default"], "topics have no default entity"),
         (["diff", "--topic", "a"], "only one was named"),
         (["diff", "--entity-type", "topics"], "but 0 were named"),
-        (["append", "--topic", "a", "cleanup.policy="], "no list entry was named"),
+        (["append", "--topic", "a", "cleanup.policy="], "no value was given to append"),
         (["set", "--broker", "1", "ssl.key.password=hush"], "a secret on the command line can be read by others"),
         (["set", "--broker", "1", "ssl.key.password=env:NOT_THERE"], "NOT_THERE is not set"),
     ],

@@ -88,7 +88,7 @@ def test_what_is_missing_is_named(machine: dict[str, str]) -> None:
     assert (done.code, "the Maven repository was not reached" in done.err) == (1, True)
     assert listed(machine) == [BUNDLED]
     done = run("engine", "install", "redpanda", env=machine)
-    assert (done.code, "choose apache or flink" in done.err) == (2, True)
+    assert (done.code, "name the engine to install: apache or flink" in done.err) == (2, True)
     assert install(machine, "--version", "new").code == 2
     (Path(machine["PATH"]) / "java").unlink()
     done = install(machine)

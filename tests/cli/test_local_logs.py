@@ -54,7 +54,7 @@ def test_following_gives_whole_lines_and_continues_in_a_rolled_file(folder):
 
 def test_an_unknown_node_an_empty_folder_and_a_missing_file_are_reported(folder):
     assert "the local nodes are 1, 2" in run_command("node", "logs", "7").err
-    assert "there is no node in" in run_command("node", "logs", "--data", str(folder / "other")).err
+    assert "holds no local node" in run_command("node", "logs", "--data", str(folder / "other")).err
     (folder / "node-2.log").unlink()
     done = run_command("node", "logs", "-n", "1")
     assert (done.code, done.out, "cannot read the log of node 2" in done.err) == (4, "node-1 | line 29999\n", True)

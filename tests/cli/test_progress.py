@@ -70,7 +70,7 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     how_far = "6 of 12 partitions, 3.0 MiB of 8.0 MiB, about 1 min 30 s left"
     said = capsys.readouterr().err
     assert f"the cluster continues the requested work: {how_far}\n" in said
-    assert "hint: continue with `logctl audit resume p1`" in said
+    assert "hint: continue the unfinished change with `logctl audit resume p1`" in said
     with events:
         deadline = time.monotonic() + 20
         while f"step 1 of 2: {how_far}; paint a red (0 s)\n" not in said:
@@ -98,7 +98,7 @@ def test_a_partial_failure_is_reported_as_text_and_as_data(
         {"name": "toy b", "error": "TOO_WET", "message": "cannot paint toy b: not now", "hint": "try again"}
     ]
     assert partial.value.hint == (
-        f"continue with `logctl audit resume {report['id']}`, or undo the completed steps with "
+        f"continue the unfinished change with `logctl audit resume {report['id']}`, or undo the completed steps with "
         f"`logctl audit undo {report['id']}`"
     )
 

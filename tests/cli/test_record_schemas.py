@@ -189,8 +189,8 @@ def test_an_undecodable_record_is_named_and_keeps_its_bytes(logctl, record, regi
     assert done.err.splitlines()[:4] == [
         f"warning: topic {topic}, partition 0, offset {offset}: the value was not decoded: {reason}"
         for offset, reason in (
-            (1, "the data does not begin with a schema id"),
-            (2, "the data does not match its Avro schema: field $.n: the data ends too early"),
+            (1, "the record key or value does not begin with a schema id"),
+            (2, "the record data does not match its Avro schema: field $.n: the Avro data ends too early"),
             (3, "the schema registry has no schema with the id 65536"),
         )
     ] + ["error: 3 records could not be decoded"]

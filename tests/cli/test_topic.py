@@ -203,7 +203,7 @@ def test_a_topic_is_deleted_and_gone(logctl: Logctl, topic: str) -> None:
 def test_nothing_is_deleted_without_confirmation(logctl: Logctl, topic: str) -> None:
     done = logctl("topic", "delete", topic)
     assert (done.code, done.out) == (5, "")
-    assert "no terminal for the prompt\nhint: add -y to confirm\n" in done.err
+    assert "no terminal in which to ask for this secret\nhint: add -y to confirm\n" in done.err
     assert logctl("topic", "describe", topic).code == 0
 
 

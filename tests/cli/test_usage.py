@@ -15,15 +15,16 @@ NOWHERE = "127.0.0.1:1"
     ("arguments", "sentence", "hint"),
     [
         (["topik"], "No such command 'topik'. Did you mean 'topic', 'token'?", "see `logctl --help`"),
-        (["topic", "crate"], "No such command 'crate'. Did you mean 'create', 'alter'?", "see `logctl topic --help`"),
+        (["topic", "crate"], "No such command 'crate'. Did you mean 'create', 'alter'?",
+         "see `logctl topic --help` for the usage"),
         (["consume", "orders"], "No such command 'consume'.", "did you mean `logctl record consume`?"),
         (["lag"], "No such command 'lag'.", "did you mean `logctl group lag`?"),
         (["list"], "No such command 'list'.", "did you mean `logctl node list`, `logctl engine list`, "),
         (["topic", "rm", "a"], "No such command 'rm'.\n", "did you mean `logctl topic delete`?"),
-        (["topic", "list", "--frob"], "No such option: --frob", "see `logctl topic list --help`"),
+        (["topic", "list", "--frob"], "No such option: --frob", "see `logctl topic list --help` for the usage"),
         (["topic", "list", "--zookeeper", "z:1"], "No such option: --zookeeper", "use --bootstrap-server HOST:PORT"),
         (["topic", "list", "--broker-list", "b:1"], "No such option: --broker-list", "use --bootstrap-server"),
-        (["topic", "create"], "no topic was named", "see `logctl topic create --help`"),
+        (["topic", "create"], "no topic was named", "`logctl topic create --help` lists the arguments"),
         (["topic", "create", "a", "--topic", "b"], "two different values were given for TOPIC: a and b", ""),
         (["topic", "alter", "--topic", "a", "--topic", "b"], "two different values were given for TOPIC: a and b", ""),
         (["topic", "add-partitions", "a"], "the new number of partitions was not given", ""),
@@ -51,8 +52,8 @@ NOWHERE = "127.0.0.1:1"
         (["record", "consume", "a", "-f", "--to", "3"], "--follow cannot be combined with --to", ""),
         (
             ["record", "consume", "a", "--format", "%q"],
-            "%q in the output template '%q' is not a field",
-            "the fields are",
+            "%q in the output template '%q' is not a known placeholder",
+            "the placeholders are",
         ),
         (["record", "consume", "a", "-n", "-1"], "-n -1: the number of records must be 0 or more", ""),
     ],
@@ -83,7 +84,7 @@ def test_a_cluster_that_is_not_there_is_named_with_the_reason(arguments: list[st
         7,
         "",
         f"error: no broker could be reached: 127.0.0.1:{port}: connection refused\n"
-        "hint: check the address, and that the node is running\n",
+        "hint: check the broker's address, and that the broker is running\n",
     )
 
 

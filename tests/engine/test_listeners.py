@@ -217,7 +217,7 @@ def test_certificates_are_loaded_anew_when_their_file_or_setting_changes(listene
     assert served(listeners, "SASL_SSL") == before, "the other listeners have the general keystore"
     shown = served(listeners, "SSL")
     keystore.write_bytes(b"no certificate")
-    settles(lambda: "The listener is unchanged" in listeners.node.diary, True)
+    settles(lambda: "Listener SSL is unchanged" in listeners.node.diary, True)
     assert served(listeners, "SSL") == shown
     listeners.authority.issue("localhost").p12(PASSWORD).rename(keystore)
     settles(lambda: served(listeners, "SSL") != shown, True)

@@ -42,18 +42,33 @@ def test_a_value_has_the_type_of_its_setting() -> None:
         ("num.partitions", "six", "num.partitions cannot be 'six': the value is not a whole number of 32 bits"),
         ("num.partitions", "0", "num.partitions cannot be '0': the value must be at least 1"),
         (
-            "num.partitions", "9999999999",
+            "num.partitions",
+            "9999999999",
             "num.partitions cannot be '9999999999': the value is not a whole number of 32 bits",
         ),
         (
-            "auto.create.topics.enable", "yes",
+            "auto.create.topics.enable",
+            "yes",
             "auto.create.topics.enable cannot be 'yes': the value must be true or false",
         ),
-        ("log.retention.ms", "0", "log.retention.ms cannot be '0': this value would delete every record at once"),
-        ("log.retention.minutes", "0", "log.retention.minutes cannot be '0': this value would delete every record"),
-        ("log.retention.hours", "0", "log.retention.hours cannot be '0': this value would delete every record"),
         (
-            "log.cleanup.policy", "delete,burn",
+            "log.retention.ms",
+            "0",
+            "log.retention.ms cannot be '0': a retention time of 0 would delete every record at once",
+        ),
+        (
+            "log.retention.minutes",
+            "0",
+            "log.retention.minutes cannot be '0': a retention time of 0 would delete every record",
+        ),
+        (
+            "log.retention.hours",
+            "0",
+            "log.retention.hours cannot be '0': a retention time of 0 would delete every record",
+        ),
+        (
+            "log.cleanup.policy",
+            "delete,burn",
             "log.cleanup.policy cannot be 'delete,burn': each entry must be one of compact",
         ),
         ("log.cleaner.min.cleanable.ratio", "1.5", "log.cleaner.min.cleanable.ratio cannot be '1.5': the value must"),
@@ -85,7 +100,7 @@ def test_a_file_for_other_versions_works_and_unused_settings_are_reported() -> N
     )
     assert given.remarks == [
         "server.properties:1: there is no setting 'zookeeper.connect'; it is ignored "
-        "(use the setting names of Apache Kafka 4.4)",
+        "(use the broker setting names of Apache Kafka 4.4)",
         "server.properties:2: there is no setting 'num.partition'; it is ignored (did you mean num.partitions?)",
         "server.properties:3: super.users has no effect, because this node has no authorizer",
     ]

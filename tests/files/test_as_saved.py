@@ -112,7 +112,7 @@ def test_offsets_come_back_from_a_spreadsheet(text: str) -> None:
     [
         ("pay,0,1.5E+11\n", r"f, line 1: the offset '1\.5E\+11' is not a number"),
         ("pay;0;1.500\n", r"f, line 1: the offset '1\.500' is not a number"),
-        ("topic,partition,lag\npay,0,1\n", "f, line 1: the file has no column `offset`"),
+        ("topic,partition,lag\npay,0,1\n", "f, line 1: the offsets file has no column `offset`"),
         ("Offsets of billing\n\npay,0,1\n", "f, line 1: the row must be topic,partition,offset, but has 1 field"),
     ],
 )

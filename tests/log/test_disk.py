@@ -68,7 +68,7 @@ def test_faults_name_path_and_remedy(tmp_path: Path) -> None:
     assert str(tmp_path / "missing") in caught.value.message
     assert caught.value.code == errno.ENOENT
     assert DiskFault("Writing to", "/x", errno.ENOSPC).is_full
-    assert "kernel's messages" in DiskFault("Flushing", "/x", errno.EIO).hint
+    assert "kernel log" in DiskFault("Flushing", "/x", errno.EIO).hint
 
 
 def test_files_are_replaced_as_a_whole(tmp_path: Path) -> None:

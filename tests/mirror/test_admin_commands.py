@@ -187,7 +187,7 @@ def test_a_planned_failover_waits_stops_the_mirror_and_moves_the_group(case: Cas
         assert not case.is_failed_over
         done = case.logctl("failover", *QUIET, "--confirm", case.name)
         mirror.wait()
-    assert f"moved the offsets of group {case.name} to the target in 1 partition" in done.err
+    assert f"moved the offsets of group {case.name} to the target cluster in 1 partition" in done.err
     case.pair.assert_equal(case.name)
     assert case.next_value() == b"v12"
     assert case.target.admin.value("topic", case.name, "message.timestamp.type") == "LogAppendTime"
@@ -238,7 +238,7 @@ def test_a_failover_waits_for_offsets_in_an_open_transaction(case: Case, has_off
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(catch_up, "Deadline", lambda timeout_s: Deadline(0))
         refused = case.logctl("failover", *QUIET, "-y", code=1)
-    assert f"an open transaction on the source has pending offsets of group {case.name}" in refused.err
+    assert f"an open transaction on the source cluster has pending offsets of group {case.name}" in refused.err
     producer.commit_transaction(PATIENCE_S)
     case.logctl("failover", *QUIET, "-y")
     assert case.next_value() == b"v8"

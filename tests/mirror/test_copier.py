@@ -346,7 +346,10 @@ def test_a_topic_that_must_not_be_written_stops_until_the_right_is_granted(pair,
     pair.target.logctl(*grant, "read")
     with driven_copier(pair, name) as run:
         stop = run.await_stop()
-        assert (stop.cause, stop.problem) == (StopCause.NOT_AUTHORIZED, f"the target denies WRITE on topic {name}")
+        assert (stop.cause, stop.problem) == (
+            StopCause.NOT_AUTHORIZED,
+            f"the target cluster denies WRITE on topic {name}",
+        )
         pair.target.logctl(*grant, "write")
         run.catch_up()
         assert run.stop() is None

@@ -207,5 +207,5 @@ def test_a_damaged_position_is_read_or_refused_by_name(small_chunks):
         except UnreadableMirrorState as error:
             refused += "orders:3" in error.message
     assert refused > 100
-    with pytest.raises(UnreadableMirrorState, match="version is unknown"):
+    with pytest.raises(UnreadableMirrorState, match="unknown format version"):
         decode_position("positions", KEY, b"\1" + stored.value[1:])

@@ -51,7 +51,7 @@ def test_a_wrong_option_is_refused(options, sentence):
     ("text", "sentence"),
     [
         ("", "must be a YAML mapping, with fields"),
-        ("from: a", "the mirror has no target cluster"),
+        ("from: a", "no target cluster was given for the mirror"),
         ("topic: a", "unknown field 'topic'"),
         ("topics: [1]", "the field `topics` must be a list of patterns"),
         ("topics: []", "the field `topics` is empty"),

@@ -113,7 +113,7 @@ def test_a_topic_that_was_not_copied_or_was_created_again_is_not_reported_as_equ
     pair.source.fill("unfinished", 3, partition=1)
     claim_copy(pair, "unfinished", [OffsetRun(0, 0, 0)])
     [row] = verify(pair.target, "unfinished", code=6)
-    problem = "partition 1: no record has been copied to the target"
+    problem = "partition 1: the mirror has copied no record to the target cluster"
     assert figures(row, "lag", "problem") == ("incomplete", 0, 3, problem)
     pair.target.logctl("topic", "delete", "unfinished", "--yes")
     pair.target.create("unfinished", 2)

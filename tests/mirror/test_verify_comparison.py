@@ -92,7 +92,7 @@ def test_markers_batch_sizes_and_codecs_make_no_difference():
         ("a1 b2 c3", [(0, 0, 3)], "the record at source offset 3 is missing on the target"),
         ("a1 b2 b2 c3 d4", None, "the record at target offset 2 repeats the record at target offset 1"),
         ("a1 b2 b2 c3", [(0, 0, 2), (2, 3, 1)], "the record at target offset 2 repeats the record at target offset 1"),
-        ("a1 x9 b2 c3 d4", None, "the record at target offset 1 is not on the source"),
+        ("a1 x9 b2 c3 d4", None, "the record at target offset 1 is not in the source topic"),
         ("a1 c3 b2 d4", None, "the record at source offset 1 was copied out of order, to target offset 2"),
         ("a1 x9 c3 d4", None, "the record at source offset 1 and its copy at target offset 1 differ in key, value"),
         (

@@ -226,7 +226,7 @@ def test_a_stopped_broker_leaves_lists_incomplete_and_deletions_pending(kafka: K
         assert "(some groups have no coordinator)" in kafka("cluster health -o json", 1).out
         assert "marked for deletion until broker 2 is back" in kafka("topic delete doomed -y").err
         assert "marked for deletion" in kafka("topic delete doomed -y", 1).err
-        assert "every broker with a replica is back" in kafka("topic create doomed", 1).err
+        assert "every broker with a replica of the topic is running" in kafka("topic create doomed", 1).err
         assert "node 2 holds" in kafka("node decommission 2 -y", 5).err
     wait_until(lambda: "does not exist" in kafka("topic delete doomed -y", 1).err, "the deletion")
     kafka("topic create doomed --replica-assignment 1")

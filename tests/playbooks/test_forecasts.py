@@ -42,8 +42,8 @@ def test_a_step_behind_a_wait_or_an_approval_does_not_forbid_the_run(shell: Play
     path = shell.write(f"  - {first}\n  - {{change: topic delete, with: {{topics: none-such}}}}\n")
     [_, step] = shell.json("playbook", "plan", path)["steps"]
     assert step["state"] == "planned when it is reached"
-    assert step["sentences"][0] == "the step depends on the outcome of step 1"
-    assert step["sentences"][1].startswith("at present the step would be refused: ")
+    assert step["sentences"][0] == "the playbook step depends on the outcome of step 1"
+    assert step["sentences"][1].startswith("at present the playbook step would be refused: ")
 
 
 def test_a_step_behind_a_wait_that_is_over_is_refused_at_once(shell: PlaybookShell) -> None:

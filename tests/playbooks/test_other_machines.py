@@ -136,7 +136,7 @@ def test_both_streams_are_shown_and_a_failure_has_its_cause(reaching: PlaybookSh
     failed = reaching("playbook", "run", path, "-C", "here", "-y", code=1)
     assert failed.out == f"{host}: a\n{host}: b\n"
     assert f"\n{host}: why\n" in failed.err
-    assert reaching.last["error"] == f"the step failed on {host}: exit code 100: why"
+    assert reaching.last["error"] == f"the playbook step failed on {host}: exit code 100: why"
 
 
 @pytest.mark.parametrize("host", ["one", "localhost"])
@@ -214,7 +214,7 @@ def test_only_the_hosts_that_failed_are_tried_again(reaching: PlaybookShell) -> 
     done = reaching("playbook", "run", path, "-C", "here", "-y")
     assert done.out == "localhost: here\none: 3\n"
     assert "up to 6 attempts, 0.001 s apart" in done.err
-    assert "1  attempt 2 of 6 failed: the step failed on one: exit code 1; trying again in 0.001 s" in done.err
+    assert "1  attempt 2 of 6 failed: the playbook step failed on one: exit code 1; trying again in 0.001 s" in done.err
     assert reaching.last["steps"][0] == "1 run on nodes: done (attempt 3)"
 
 
@@ -327,7 +327,9 @@ def test_commands_run_on_this_machine_without_an_inventory(shell: PlaybookShell)
 """)
     done = shell("playbook", "run", path, "-y", code=1)
     assert done.out == "localhost: a 'b\n"
-    assert "error: the step failed on localhost: `sleep` had not ended after 0.05 s, and was killed" in done.err
+    assert (
+        "error: the playbook step failed on localhost: `sleep` had not ended after 0.05 s, and was killed" in done.err
+    )
     assert "failed on localhost: exit code 3" in done.err
 
 

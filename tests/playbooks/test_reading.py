@@ -84,23 +84,29 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
         ("  - run: systemctl stop kafka\n    hosts: a\n", "a.yaml:4:10: a command must be a list"),
         ("  - upload: ../b\n    hosts: a\n    to: /b\n", "a.yaml:4:13: ../b is not in the folder of the playbook"),
         ("  - tell: &x a\n  - tell: *x\n", "a.yaml:4:11: playbooks do not support YAML aliases"),
-        ("  - {check: 'true', retries: 1}\n", "a.yaml:4:30: a `check` or `until` step cannot have retries"),
+        ("  - {check: 'true', retries: 1}\n", "a.yaml:4:30: a playbook's `check` or `until` step cannot have retries"),
         ("  - {tell: a, retries: 1}\n", "a.yaml:4:24: retries have no effect on an `approve` or `tell` step"),
-        ("  - {retries: 1, for_each: broker, steps: [tell: a]}\n", "a.yaml:4:15: a loop cannot have retries"),
+        (
+            "  - {retries: 1, for_each: broker, steps: [tell: a]}\n",
+            "a.yaml:4:15: a playbook loop cannot have `retries`",
+        ),
         ("  - {retries: 1, service: restart, hosts: a}\n", "a.yaml:4:15: `service: restart` cannot have retries"),
         ("  - {retries: 1, change: node upgrade}\n", "a.yaml:4:15: `node upgrade` cannot have retries"),
         (
             "  - {retries: 1, change: token create, with: {file: a}}\n",
             "a.yaml:4:15: `token create` cannot have retries",
         ),
-        ("  - {retries: -1, run: [a], hosts: a}\n", "a.yaml:4:15: retries must be a whole number from 0 to 100"),
-        ("  - {retry_delay: 1s, run: [a], hosts: a}\n", "a.yaml:4:19: retry_delay has no effect without retries"),
+        (
+            "  - {retries: -1, run: [a], hosts: a}\n",
+            "a.yaml:4:15: a playbook step's `retries` must be a whole number from 0 to 100",
+        ),
+        ("  - {retry_delay: 1s, run: [a], hosts: a}\n", "a.yaml:4:19: a playbook step's `retry_delay` has no effect"),
         (
             "  - {where: machine.id > 1, for_each: machine, steps: []}\n",
             "a.yaml:4:13: variable `machine` has no field `id`",
         ),
         ("  - check: quorum.size > 2\n", "a.yaml:4:12: variable `quorum` has no field `size`"),
-        ("  []\n", "a.yaml:4:3: the list of steps is empty"),
+        ("  []\n", "a.yaml:4:3: the list of playbook steps is empty"),
     ],
 )
 def test_a_mistake_is_named_with_its_place(steps: str, complaint: str) -> None:

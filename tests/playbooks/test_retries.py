@@ -32,7 +32,7 @@ def test_each_attempt_is_journalled_and_a_failed_step_starts_anew_on_resume(shel
     shell("playbook", "run", counting(shell, "echo busy $n >&2; exit 1"), "-y", code=1)
     entries = map(json.loads, (shell.home / "state" / "logctl" / "journal.jsonl").read_text().splitlines())
     errors = [entry["error"] for entry in entries if entry["event"] == "playbook-step" and entry["error"]]
-    assert errors == [f"the step failed on localhost: exit code 1: busy {number}" for number in (1, 2, 3)]
+    assert errors == [f"the playbook step failed on localhost: exit code 1: busy {number}" for number in (1, 2, 3)]
     shell("playbook", "resume", "last", "-y", code=1)
     assert executions(shell) == 6
 

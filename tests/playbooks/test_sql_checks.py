@@ -44,7 +44,7 @@ def test_a_value_never_becomes_sql(text, value, expected):
         ("{check: 'true', sql: 'SELECT $$ ${who} $$'}", "in a comment"),
         ("{check: 'true', sql: 'SELECT ${rows}'}", "reads the variable `rows`, which is not defined"),
         ("{check: 'size(rows) == 0'}", "reads the variable `rows`, which is not defined"),
-        ("{check: 'true', register: rows}\n  - {check: 'true', sql: SELECT 1}", "rows is already defined"),
+        ("{check: 'true', register: rows}\n  - {check: 'true', sql: SELECT 1}", "`rows` is already defined"),
     ],
 )
 def test_the_reader_refuses(step, message):

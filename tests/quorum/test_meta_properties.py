@@ -145,7 +145,7 @@ def test_directories_of_one_node_must_agree_and_differ(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="belongs to node 2"):
         open_directories(DISK, [str(a), str(b)])
     write_identity(DISK, str(b), identity)
-    with pytest.raises(UsageError, match="it is a copy"):
+    with pytest.raises(UsageError, match="one is a copy of the other"):
         open_directories(DISK, [str(a), str(b)])
 
 

@@ -571,7 +571,7 @@ def test_a_snapshot_that_needs_a_newer_version_is_not_taken_for_a_damaged_one(
     before = node.files()
     with pytest.raises(OperationFailed, match=sentence) as refusal:
         node.open()
-    assert "Use a version of logctl that supports this metadata" in refusal.value.hint
+    assert "Use a version of logctl that can read this node's metadata log" in refusal.value.hint
     assert node.files() == before
 
 

@@ -127,7 +127,7 @@ def test_a_second_change_of_voters_is_refused_until_the_first_is_committed() -> 
     room.cut |= {(4, leader)}
     assert room.remove(others[0], settle_ms=100) is None
     assert room.remove(others[1], settle_ms=100) == (
-        "REQUEST_TIMED_OUT: Another change of the voters is under way; try again"
+        "REQUEST_TIMED_OUT: Another change of the quorum voters is under way; try again"
     )
 
 

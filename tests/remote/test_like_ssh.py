@@ -141,7 +141,7 @@ def test_options_that_are_not_carried_out_are_named(operator: Operator, agent: A
 def test_an_unknown_jump_host_is_recorded(operator: Operator, agent: Agent) -> None:
     identity = f"IdentityFile {agent.locked}"
     operator.configure(f"{identity}\nProxyJump bastion\nHost bastion\n{identity}\nHostKeyAlias bastion")
-    assert "bastion: the host key is not known" in operator.exec().err
+    assert "bastion: the SSH host key is not known" in operator.exec().err
     refused = run_command("node", "ssh-check")
     assert (refused.code, "k1: not checked" in refused.err) == (5, True)
     fingerprint = refused.err.partition("--accept ")[2].split()[0]

@@ -79,7 +79,7 @@ def test_a_new_version_replaces_all_files_and_names_the_workers_to_restart(home:
     with services.claimed_name("connect", None) as name:
         services.publish_service(services.LocalService(name, "connect", "running", os.getpid()))
         (services.service_folder(name) / PLUGINS_FILE).write_text(str(home))
-        assert "service connect needs a restart" in install("acme-2.zip", zipped({"new.jar": JAR})).err
+        assert "Connect worker connect needs a restart" in install("acme-2.zip", zipped({"new.jar": JAR})).err
         assert "restart" not in install("acme-2.zip", zipped({"new.jar": JAR})).err
         assert "restart" not in install("acme.jar", JAR, "--plugins", "elsewhere").err
     assert [path.name for path in home.rglob("*.jar")] == ["new.jar"]

@@ -53,7 +53,7 @@ def test_a_killed_jvm_is_restarted_and_down_leaves_nothing(folder: Path) -> None
     assert service_named("flink").problem is None
     logctl("down")
     assert (states(), [pid for pid in jvm_pids("flink") if is_alive(pid)]) == ({}, [])
-    assert "its jobs are lost" in log_of("flink")
+    assert "all Flink jobs are lost" in log_of("flink")
     assert "s3cret" not in log_of("flink")
     assert not (service_folder("flink") / "work").exists()
 

@@ -70,7 +70,7 @@ def test_a_service_that_cannot_start_is_reported_until_it_is_forgotten(folder: P
     with socket.create_server(("127.0.0.1", 0)) as taken:
         wanted = f"connect:{taken.getsockname()[1]}"
         failed = logctl("up", "--detach", "--port", 0, "--with", wanted, *PATIENT, code=2)
-    assert "choose another port with `--with connect:PORT`" in failed.err
+    assert "choose another port for service connect with `--with connect:PORT`" in failed.err
     assert states() == {"connect": "failed"}
     health = run_command("cluster", "health", "-o", "json")
     [cause] = [cause for cause in health.json["clusters"][0]["causes"] if cause["kind"] == "service-down"]

@@ -82,7 +82,7 @@ def test_a_json_value_is_converted_exactly_or_its_record_is_counted(database, co
     [
         (b'{"a": 1', "the value is not JSON"),
         (b"", "the value is not JSON"),
-        (b"null", "the value is not a JSON object"),
+        (b"null", "the record's value is not a JSON object"),
         (b'{"b": "\xff"}', "the value is not UTF-8"),
         (b"[" * 100_000, "the value is nested too deeply"),
         (b'{"a": "secret"}', "the value has a string in the field A, which does not fit the declared type INTEGER"),
@@ -207,7 +207,7 @@ def test_a_windowed_key_ends_with_the_start_of_its_window(database, key_format, 
     keys = [record.key, b"short", None]
     rows, unreadable = decoded(database, relation, [record.value] * 3, keys, select="K, WINDOWSTART, WINDOWEND")
     assert rows == [("ann", 60_000, 60_500)]
-    assert unreadable == UnreadableRecords(2, 0, 1, "the key does not end with a window's start timestamp")
+    assert unreadable == UnreadableRecords(2, 0, 1, "the record's key does not end with a window's start timestamp")
 
 
 @pytest.mark.parametrize(

@@ -227,7 +227,8 @@ def test_records_of_several_versions_are_read_and_others_are_counted(database, c
     assert decoded(database, relation, [old, new], schemas=schemas)[0] == [(1, "x"), (2**40, None)]
     reasons = [decoded(database, relation, [bad], schemas=schemas)[1].reason for bad in (old[:-1], b"\0\1\0\0\0", b"x")]
     assert reasons == [
-        "the value cannot be decoded: the data does not match its Avro schema: field $.b: the data ends too early",
+        "the value cannot be decoded: the record data does not match its Avro schema: field $.b: "
+        "the Avro data ends too early",
         "the value cannot be decoded: the schema registry has no schema with the id 16777216",
         "the value does not begin with a schema id, as the format AVRO needs",
     ]
@@ -250,7 +251,7 @@ def test_the_columns_of_a_protobuf_id_are_those_of_the_message_in_use(client, sc
     payload = ProtobufSerializer(second, client)(second(next={"n": -1}), SerializationContext(topic, "value"))
     documents, errors = schemas.to_json(BinaryColumn.from_list([payload, payload + b"\x18\x01"]))
     assert documents.to_list() == [b'{"next":{"next":null,"n":-1},"n":0}', None]
-    assert errors == {1: "the data has fields that the Protobuf message B does not define"}
+    assert errors == {1: "the record data has fields that the Protobuf message B does not define"}
     assert [column[:2] for column in schemas.columns_of_id(int.from_bytes(payload[1:5]))] == [
         ("next", "JSON"),
         ("n", "BIGINT"),

@@ -224,7 +224,7 @@ def test_random_decimal_arithmetic_equals_that_of_fractions(database):
         ("placed AT TIME ZONE 'UTC'", "AT TIME ZONE is not"),
         ("placed + INTERVAL '1' DAY", "INTERVAL"),
         ("id IN (SELECT id FROM payments)", "subquery"),
-        ("1x", "number is malformed"),
+        ("1x", "numeric literal is malformed"),
         ("1" * 39, "at most 38 digits"),
         ("1e999", "too large"),
         ("RANDOM()", "not deterministic"),

@@ -129,7 +129,7 @@ def test_insert_into_matches_columns_by_name_and_widens_numbers():
         ("SELECT * FROM clicks LIMIT 1", "LIMIT is misplaced"),
         ("SELECT * FROM clicks, orders", "comma between inputs"),
         ("SELECT * FROM clicks WHERE shop", "WHERE needs a BOOLEAN"),
-        ("SELECT * FROM clicks WHERE COUNT(*) > 1", "COUNT cannot be used here"),
+        ("SELECT * FROM clicks WHERE COUNT(*) > 1", "COUNT is not allowed in this part"),
         ("SELECT * FROM clicks HAVING true", "HAVING needs GROUP BY"),
         ("SELECT * FROM clicks WINDOW TUMBLING (SIZE 1 DAY)", "WINDOW needs GROUP BY"),
         ("SELECT page, page FROM clicks", "two columns named PAGE"),

@@ -311,7 +311,7 @@ def test_an_allowed_file_may_be_spelt_in_another_way(session, tmp_path, monkeypa
         ("SELECT idd FROM orders", UsageError, '"idd" not found', "has the columns id, customer"),
         ("FROM orders WHERE _key = \u2018c1\u2019", UsageError, "not found", "typographic quotes"),
         ("SELECT 1 +", UsageError, "syntax error", ""),
-        ("SELECT 1; SELECT 2", UsageError, "one statement", ""),
+        ("SELECT 1; SELECT 2", UsageError, "one SQL statement", ""),
         ("INSTALL httpfs", UsageError, "expected a SELECT", ""),
         ("FROM latest(orders, 1)", UsageError, "one topic", "latest(orders)"),
         ("SELECT list(range) FROM range(1000000000)", OperationFailed, "more memory", "--memory"),

@@ -181,7 +181,7 @@ def test_a_weaker_level_needs_a_confirmation_and_can_be_undone(orders):
 
 
 def test_the_registry_level_changes_only_with_global(registry):
-    assert "name either subjects or --global" in logctl("schema", "compatibility", "NONE", "-y", code=2).err
+    assert "give either subject names or --global" in logctl("schema", "compatibility", "NONE", "-y", code=2).err
     logctl("schema", "compatibility", "NONE", "--global", "-y")
     assert registry.get("/config")["compatibilityLevel"] == "NONE"
 

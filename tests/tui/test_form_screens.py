@@ -287,7 +287,7 @@ def test_escape_while_planning_is_a_cancellation(node):
             dash.app.call_later(dash.app.review, find("topic", "create"), {"topics": ["never"]})
             dash.wait_for("topic create: planning")
             dash.press("escape")
-            dash.wait_for("cancelled: nothing was changed")
+            dash.wait_for("the operation was cancelled; nothing was changed")
         finally:
             node.resume()
         assert [row["STATE"] for row in dash.rows()] == ["cancelled"]

@@ -140,7 +140,7 @@ def test_a_retention_needs_a_unit():
 def test_an_emptied_limit_is_removed_and_never_ignored():
     opened = form("quota set", user_defaults=True, limits={"producer_byte_rate": "1MiB", "consumer_byte_rate": "2MiB"})
     assert command(opened, producer_byte_rate=None) == "quota unset producer_byte_rate --user-defaults"
-    with pytest.raises(FieldProblem, match="cannot both remove and set limits"):
+    with pytest.raises(FieldProblem, match="cannot both remove and set quota limits"):
         command(opened, producer_byte_rate=None, consumer_byte_rate="3MiB")
 
 

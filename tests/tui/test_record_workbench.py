@@ -271,7 +271,7 @@ def test_the_command_of_a_copy_writes_the_same_copy(node):
 @pytest.mark.parametrize(
     ("keys", "shown"),
     [
-        ((), "the last records"),
+        ((), "last records shown"),
         (("t", *"30", "enter"), "press b for older records, N for newer"),
         (("/", *'$.id<40 !"er-1"', "enter"), "29 match"),
     ],
@@ -279,7 +279,7 @@ def test_the_command_of_a_copy_writes_the_same_copy(node):
 )
 def test_the_copied_command_reads_the_shown_records_with_their_masks(node, keys, shown):
     with dashboard(node.address, "messages", "orders", properties=["logctl.mask=value:$.card"]) as dash:
-        dash.wait_for("the last records")
+        dash.wait_for("last records shown")
         dash.burst(*keys)
         dash.wait_for(shown)
         dash.wait_until_gone("reading records; press x to stop")

@@ -109,4 +109,4 @@ def test_a_query_is_listed_paused_and_its_result_is_opened(address):
         dash.press("escape")
         dash.wait_until(lambda: dash.rows()[0]["STATE"] == "paused", "the query to be paused")
         dash.press("S")
-        assert 'FROM "LARGE"' in dash.wait_for("the result has no rows")
+        assert 'FROM "LARGE"' in dash.wait_for("the query returned no rows")

@@ -137,4 +137,4 @@ def test_redirected_standard_error_is_a_usage_error(node):
     os.close(ours)
     os.close(theirs)
     assert done.returncode == 2
-    assert "draws on standard error" in done.stderr
+    assert "needs standard error to be a terminal" in done.stderr

@@ -122,7 +122,7 @@ class Revoke(NamedTuple):
         if self.wanted.is_open:
             raise UsageError(
                 "the ACL filter would remove the ACLs of all principals on all resources",
-                "name a principal or a resource",
+                "name the principal or the resource whose ACLs are to be removed",
             )
 
     def wants(self) -> Wants:

@@ -64,7 +64,8 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
 
     for one in wanted:
         if "/" in one.name or one.name in ("", ".", "..", "ca"):
-            raise UsageError(f"{one.name!r} is not a valid certificate name", "use a name without '/', other than 'ca'")
+            hint = "use a certificate name that contains no '/' and is not 'ca'"
+            raise UsageError(f"{one.name!r} is not a valid certificate name", hint)
     is_new = not (folder / CERTIFICATE).exists()
     authority = CertificateAuthority.create(folder) if is_new else CertificateAuthority(folder)
     made = [folder / CERTIFICATE] if is_new else []
@@ -76,7 +77,7 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
             raise UsageError(
                 f"{folder / one.name}.pem is a {kind} certificate, and cannot be renewed "
                 f"as a {'node' if one.names else 'client'} certificate",
-                f"renew the certificate with --{kind}, or use another name",
+                f"renew the certificate with --{kind}, or use another certificate name",
             )
     left = [one._replace(names=tuple(dict.fromkeys((*before.get(one.name, ()), *one.names)))) for one in left]
     return made + [authority.issue(one.name, NODES if one.names else CLIENTS, one.names, days) for one in left]

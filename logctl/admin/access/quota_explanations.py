@@ -45,12 +45,13 @@ def names_of(user: str | None, client_id: str | None, ip: str | None) -> Names:
     if ip is not None and (user is not None or client_id is not None):
         raise UsageError(
             "--ip cannot be combined with --user or --client",
-            "explain the quotas of an IP address in a separate command",
+            "run the command once with --ip, and once with --user or --client",
         )
     if ip is None and user is None and client_id is None:
-        raise UsageError("no client was named", "give --user NAME, --client ID or both, or --ip ADDRESS")
+        hint = "give --user NAME, --client ID or both, or --ip ADDRESS"
+        raise UsageError("no user, client id or IP address was named", hint)
     if ip is not None and ("/" in ip or network_of(ip) is None):
-        raise UsageError(f"--ip {ip} is not an IP address", "name the address of one client")
+        raise UsageError(f"--ip {ip} is not an IP address", "give --ip the IP address of one client")
     return address(ip) if ip is not None else client("ANONYMOUS" if user is None else user, client_id or "")
 
 

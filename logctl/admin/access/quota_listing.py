@@ -108,7 +108,7 @@ class ExplainedLimit(TypedDict):
     name: Annotated[str, "the quota limit's name, such as producer_byte_rate"]
     limit: Annotated[float | None, "the value of the quota limit in effect; null: not limited"]
     rate: Annotated[float | None, "the client's highest measured rate on any broker; null: not reported"]
-    broker: Annotated[int | None, "id of the broker that measures the client's highest rate"]
+    broker: Annotated[int | None, "id of the broker on which the client's measured rate is highest"]
     pause_ms: Annotated[int | None, "the client's current throttle time on the broker where its rate is highest"]
     quotas: Annotated[list[AppliedQuota], "the quotas that match the client, the effective quota first"]
 

@@ -302,7 +302,7 @@ class ChangeQuota(NamedTuple):
     def _already(self, key: str) -> str:
         value = self.changes[key]
         if value is None:
-            return f"{key} is not limited for {self.subject.phrase}"
+            return f"no {key} quota is set for {self.subject.phrase}"
         return f"{key} is already {limit_text(key, value)} for {self.subject.phrase}"
 
     def _step(self, before: Mapping[str, float | None], needed: Mapping[str, float | None]) -> Step:

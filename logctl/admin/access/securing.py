@@ -97,7 +97,7 @@ def _refuse_own_security(session: Session, folder: Path) -> None:
     if not admin_properties(folder).exists() and list_users(session.cluster, session.deadline, [ADMIN]).users:
         raise Declined(
             f"user {ADMIN} already exists, and securing the nodes would replace its password",
-            f"delete the user first, or {_BY_HAND}",
+            f"delete user {ADMIN} first, or {_BY_HAND}",
         )
 
 
@@ -116,7 +116,8 @@ class SecureNodes(NamedTuple):
                 raise OperationFailed(
                     f"node {node_id} cannot go from security stage '{stage}' straight to '{self.stage}': "
                     f"the stages are {', '.join(_STAGES)}, and none may be skipped",
-                    f"run `logctl node secure {_STAGES[now + (1 if wanted > now else -1)]}` first",
+                    f"run `logctl node secure {_STAGES[now + (1 if wanted > now else -1)]}` first, "
+                    "to reach the next security stage",
                 )
 
     def wants(self) -> Wants:

@@ -34,8 +34,12 @@ from logctl.wire.schema import Message
 UNSET_MS: Final = -1
 """As a lifetime or a renewal: the longest that the cluster allows. As an expiry: at once."""
 _HINTS: Final = {
-    errors.DELEGATION_TOKEN_AUTH_DISABLED: "to enable tokens, set the same delegation.token.secret.key on all brokers",
-    errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: "log in with SASL or a client certificate, and not with a token",
+    errors.DELEGATION_TOKEN_AUTH_DISABLED: (
+        "to enable delegation tokens, set the same delegation.token.secret.key on all brokers"
+    ),
+    errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: (
+        "to manage delegation tokens, log in with SASL or a client certificate, and not with a token"
+    ),
     errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED: (
         "to create a token for another owner, get an ACL that allows create-tokens on that user"
     ),
@@ -160,7 +164,8 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
         _ask(cluster, ExpireDelegationTokenRequest(token.hmac, UNSET_MS), deadline)
         raise OperationFailed(
             f"the token file {wanted.path} cannot be written: {reason(error)}",
-            "the new token could not be saved and is no longer valid; repeat the command with a writable path",
+            "the new delegation token could not be saved and is no longer valid; "
+            "repeat the command with a writable path for the token file",
         ) from None
     return {Resource("token-file", wanted.path): None}
 

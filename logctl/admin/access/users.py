@@ -69,7 +69,7 @@ def list_users(cluster: Cluster, deadline: Deadline, names: Sequence[str] | None
     wanted = None if names is None else [UserName(name) for name in dict.fromkeys(names)]
     response = cluster.ask(DescribeUserScramCredentialsRequest(users=wanted), deadline)
     if response.error_code != errors.NONE:
-        raise refusal("cannot list the users", response.error_code, response.error_message)
+        raise refusal("cannot list the SCRAM users", response.error_code, response.error_message)
     found = FoundUsers([], {})
     for result in sorted(response.results, key=lambda one: one.user):
         if result.error_code == errors.NONE:
@@ -136,7 +136,7 @@ class Credential(NamedTuple):
             raise UsageError(
                 f"{self.iterations} SCRAM iterations are out of range: Kafka accepts {LEAST_ITERATIONS} to "
                 f"{MOST_ITERATIONS}",
-                "more iterations make a stolen credential harder to crack, and every login slower",
+                "more SCRAM iterations make a stolen credential harder to crack, and every login slower",
             )
         if not self.password:
             raise UsageError("the password is empty")
@@ -162,7 +162,8 @@ def check_name(name: str) -> None:
     if not name:
         raise UsageError("the user name is empty")
     if name == EVERY.name or not name.isprintable():
-        raise UsageError(f"{name!r} is not a valid user name", "use printable characters only, and not '*' alone")
+        hint = "a user name must have only printable characters, and cannot be '*'"
+        raise UsageError(f"{name!r} is not a valid user name", hint)
 
 
 class CreateUser(NamedTuple):
@@ -404,7 +405,7 @@ def _password(arguments: Mapping[str, Any]) -> Secret:
     if "password_from" not in arguments:
         raise UsageError(
             f"{purpose} is not in the plan: plans never store secrets",
-            "create the plan again with --password env:NAME or file:PATH",
+            "create the plan again with --password env:NAME or --password file:PATH",
         )
     from logctl.security.secret_sources import resolve
 

@@ -65,7 +65,7 @@ class _Placer:
         if partition.pinned:
             raise Declined(
                 f"topic {partition.place[0]} is pinned with --pin, but this reassignment must move its replicas",
-                "remove the topic from --pin",
+                f"change --pin so that it does not match topic {partition.place[0]}",
             )
         self._assign(index, replicas)
 

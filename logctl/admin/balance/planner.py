@@ -158,7 +158,7 @@ def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str
     if layout.goal.fill is not None:
         return (
             "this command moves replicas only to the broker that you named; "
-            "afterwards run `logctl reassign execute --balance replicas --leaders`"
+            "to balance all brokers, afterwards run `logctl reassign execute --balance replicas --leaders`"
         )
     if gaps.replicas > 1 and min(layout.room.values()) < max(one.size_bytes for one in partitions):
         return "the brokers with fewer replicas have too little free disk space"

@@ -143,10 +143,13 @@ def grant(
     principals = principals_of(principal, deny_principal, host, deny_host)
     resources = resources_of(topic, group, cluster, transactional_id, delegation_token, user_principal)
     if not resources:
-        raise UsageError("no resource was named", "name a resource, for example with --topic, --group or --cluster")
+        raise UsageError(
+            "no resource was named for the ACL",
+            "name the ACL's resource, for example with --topic, --group or --cluster",
+        )
     spelt = pattern_meant(resources, pattern)
     if not operation:
-        raise UsageError("no operation was named", "add --operation with read, write, describe, ... or all")
+        raise UsageError("no operation was named", "name the ACL operation with --operation, such as read or all")
     return Grant(tuple(rules_for(principals, resources, operations_of(operation), spelt)))
 
 
@@ -180,13 +183,16 @@ def revoke(
     allowing, denying = bool(principal or host), bool(deny_principal or deny_host)
     if allowing and denying:
         raise UsageError(
-            "allow and deny ACLs cannot be revoked in one command", "run one command for each permission type"
+            "allow and deny ACLs cannot be revoked in one command", "revoke allow ACLs and deny ACLs separately"
         )
     kind = permission or ("deny" if denying else "allow" if allowing else None)
     resources = resources_of(topic, group, cluster, transactional_id, delegation_token, user_principal)
     principals = [*principal, *deny_principal]
     if not (principals or resources):
-        raise UsageError("neither a principal nor a resource was named", "add --principal or a resource like --topic")
+        raise UsageError(
+            "neither a principal nor a resource was named",
+            "select the ACLs to revoke with --principal, or with a resource option such as --topic",
+        )
     spelt = pattern if resources or pattern != "literal" else "any"
     return Revoke(filter_of(principals, [*host, *deny_host], operation, resources, spelt, kind))
 

@@ -195,7 +195,7 @@ def diff(
         raise UsageError(
             "config diff compares two topics, brokers or groups, but "
             + (f"{len(entities)} were named" if len(entities) != 1 else "only one was named"),
-            "name two entities of the same type, or one entity and --to-context or --to-bootstrap",
+            "name two topics, brokers or groups to compare, or name one and add --to-context or --to-bootstrap",
         )
     left, right = entities[0], entities[-1]
     asked = describe_each(session.cluster, [left] if elsewhere else [left, right], session.deadline)

@@ -166,7 +166,7 @@ def apply(
     ],
     *,
     name: Annotated[
-        str | None, Argument("Use this connector name instead of the name in the file.", "CONNECTOR")
+        str | None, Argument("Use this connector name instead of the name in the connector's file.", "CONNECTOR")
     ] = None,
 ) -> Unresolved:
     """Create connectors from files, or change their settings to those of the files.
@@ -255,7 +255,8 @@ def restart(
 
     for number in task:
         if not number.isdecimal():
-            raise UsageError(f"--task: {number!r} is not the number of a task", "see `logctl connector describe`")
+            hint = "run `logctl connector describe` to list a connector's tasks"
+            raise UsageError(f"--task: {number!r} is not the number of a task", hint)
     patterns = ("*",) if failed and not (connectors or matching) else matching
     return Selected(RestartConnectors(connectors, failed, tuple(sorted(set(map(int, task)))), no_tasks), patterns)
 

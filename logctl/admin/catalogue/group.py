@@ -376,12 +376,19 @@ def reset(
 @change(risk=Risk.DISRUPTIVE, example={"source": "billing", "target": "billing-canary"})
 def clone_offsets(
     source: Annotated[
-        str, Argument("The group to copy offsets from.", "FROM", missing="two groups must be named: FROM and TO")
+        str,
+        Argument(
+            "The group to copy offsets from.",
+            "FROM",
+            missing="two groups must be named: the group to copy offsets from, and the group to copy them to",
+        ),
     ],
     target: Annotated[
         str,
         Argument(
-            "The group to copy offsets to; created if missing.", "TO", missing="two groups must be named: FROM and TO"
+            "The group to copy offsets to; created if missing.",
+            "TO",
+            missing="name the source group and the target group",
         ),
     ],
     *,

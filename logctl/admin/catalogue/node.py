@@ -394,7 +394,8 @@ def install(
     run_as: Annotated[
         str | None,
         Argument(
-            "System user that runs the service; created if missing. Default: unchanged, or 'logctl' for a new node.",
+            "System user that runs the node's systemd service; created if missing. "
+            "Default: unchanged, or 'logctl' for a new node.",
             "USER",
         ),
     ] = None,

@@ -211,7 +211,7 @@ def move(
         targets = read_targets(text, source_name(reassignment_json_file))
         return ContinuableMoves(MovePartitions({}, listed=targets, pace=pace))
     if not partitions:
-        raise UsageError("no partition was named", "see `logctl partition move --help`")
+        raise UsageError("no partition was named", "name the partitions to move, such as orders:0")
     if to is None:
         raise UsageError("no target brokers were named: add --to, such as --to 2,3,1")
     return ContinuableMoves(MovePartitions(parse_places(partitions), parse_brokers(to), pace=pace))

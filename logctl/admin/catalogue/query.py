@@ -121,7 +121,7 @@ def restart(
         Argument(
             "The offsets at which the query starts reading its input streams: earliest, last committed or latest.",
             option="--from",
-            missing="no start position was given",
+            missing="no start position was given for the query",
             missing_hint="add --from earliest, --from committed or --from latest",
         ),
     ],

@@ -226,7 +226,7 @@ def execute(
     if goal != MoveGoal():
         raise UsageError(
             "a reassignment file cannot be combined with options that compute a reassignment, such as --balance",
-            "give either the file or these options, not both",
+            "give either a reassignment file or options such as --balance, not both",
         )
     return ContinuableMoves(Reassign(None, limits, read_reassignment(file), f"reassign the partitions in {file}"))
 

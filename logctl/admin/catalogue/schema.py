@@ -92,7 +92,9 @@ def diff(
             "OLD",
         ),
     ] = None,
-    new: Annotated[str | None, Argument("The newer version to compare. Default: the latest version.", "NEW")] = None,
+    new: Annotated[
+        str | None, Argument("The newer schema version to compare. Default: the latest version.", "NEW")
+    ] = None,
     *,
     file: Annotated[
         str | None, Argument("Compare a version of the subject with this schema file; '-' reads stdin.", "FILE")
@@ -114,7 +116,7 @@ def diff(
     if new is not None:
         raise UsageError(
             "--file is compared with one version of the subject, but two were named",
-            "name only one version, or omit --file to compare the two versions",
+            "name only one schema version, or omit --file to compare the two versions",
         )
     return diff_view(session, file_diff(session, subject, old, file, file_format, reference or {}), exit_code)
 
@@ -159,7 +161,7 @@ def check(
     if (subject is None) == (not against):
         raise UsageError(
             "give either --subject or --against to select the earlier schemas for the compatibility check",
-            "--against FILE compares files, without a registry",
+            "--against FILE checks against an earlier schema file, without a schema registry",
         )
     if subject is None:
         return files_check_view(session, file, against, level or "BACKWARD", file_format, reference or {})
@@ -186,9 +188,9 @@ def export(
     directory: Annotated[
         str,
         Argument(
-            "The folder to write to: new, empty, or with an earlier export, which is replaced.",
+            "The folder to export the schemas to: new, empty, or with an earlier export, which is replaced.",
             "DIR",
-            missing="no folder was named",
+            missing="no folder was named for the schema export",
         ),
     ],
     subjects: _Patterns = (),
@@ -253,7 +255,7 @@ def compatibility(
             "FULL_TRANSITIVE, NONE, or `default` for the registry's level.",
             "COMPATIBILITY",
             missing="no compatibility level was named",
-            missing_hint="to see the current levels, run `logctl schema settings`",
+            missing_hint="to see the current compatibility levels, run `logctl schema settings`",
         ),
     ],
     subjects: _Subjects = (),
@@ -271,8 +273,8 @@ def mode(
         Argument(
             "The new mode: READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, or `default` for the registry's mode.",
             "REGISTRY-MODE",
-            missing="no mode was named",
-            missing_hint="to see the current modes, run `logctl schema settings`",
+            missing="no schema registry mode was named",
+            missing_hint="to see the schema registry's current modes, run `logctl schema settings`",
         ),
     ],
     subjects: _Subjects = (),
@@ -288,14 +290,16 @@ def _setting(name: str, value: str, subjects: tuple[str, ...], globally: bool, f
     from logctl.admin.schemas.settings import SetRegistrySetting
 
     if globally == bool(subjects):
-        raise UsageError("name either subjects or --global", "--global changes the setting of the whole registry")
+        raise UsageError(
+            "give either subject names or --global", "--global changes the setting of the whole schema registry"
+        )
     return SetRegistrySetting(name, None if value == "default" else value, subjects or None, force)
 
 
 @change(risk=Risk.DISRUPTIVE, example={"directory": "schemas"})
 def import_(
     directory: Annotated[
-        str, Argument("A folder that `logctl schema export` wrote.", "DIR", missing="no folder was named")
+        str, Argument("A folder that `logctl schema export` wrote.", "DIR", missing="no folder of schemas was named")
     ],
     *,
     keep_global: Annotated[

@@ -19,7 +19,7 @@ def apply(
         Argument(
             "State files in YAML or JSON, or folders of such files; '-' reads stdin.",
             "FILE",
-            missing="no state file was named",
+            missing="no file with the desired cluster state was named",
         ),
     ],
     *,

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from logctl.admin.streams.figures import DescribedApplications
 
 Patterns = Annotated[
-    tuple[str, ...], Argument("Application ids or shell patterns ('order*'). Default: all applications.", "APPLICATION")
+    tuple[str, ...],
+    Argument("Kafka Streams application ids or shell patterns ('order*'). Default: all applications.", "APPLICATION"),
 ]
 InputTopics = Annotated[
     tuple[str, ...],

@@ -196,7 +196,10 @@ def restore(
 
     if topic is None:
         if config or skip_damaged or any(one is not None for one in (name, topic_id, partitions, replication_factor)):
-            raise UsageError("no topic was named", "give only --tier URL to list the topics in the remote storage")
+            raise UsageError(
+                "no topic was named",
+                "name the topic to restore; to list the topics in the remote storage, give only --tier URL",
+            )
         return UnnamedRestore(tier, tier_config or {})
     create = CreateTopic(topic if name is None else name, partitions, replication_factor, plain_settings(config or {}))
     return RestoreRequest(topic, topic_id, tier, tier_config or {}, create, skip_damaged)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.operation import Operation
     from logctl.admin.contexts.session import Session
 
-TokenId = Annotated[str, Argument("The token id, from `logctl token list`.", "TOKEN")]
+TokenId = Annotated[str, Argument("The delegation token id, from `logctl token list`.", "TOKEN")]
 _LONGEST_MS: Final = 2**62
 
 
@@ -95,7 +95,7 @@ def expire(
     token: TokenId,
     *,
     after: Annotated[
-        str | None, Argument("Expire the token after this long. Default: immediately.", "DURATION")
+        str | None, Argument("Expire the delegation token after this duration. Default: immediately.", "DURATION")
     ] = None,
 ) -> Operation:
     """Expire a delegation token. Connections that already logged in with the token stay open.

@@ -68,7 +68,9 @@ class TopicFacts(TypedDict):
     replication_factor: int
     size_bytes: Annotated[int | None, "total size of all replicas of the topic; null if no broker reports sizes"]
     tiered: Annotated[bool | None, "whether the topic uses tiered storage; null if its settings cannot be read"]
-    local_retention_ms: Annotated[int | None, "the local retention in effect, -1 for no limit; null if not tiered"]
+    local_retention_ms: Annotated[
+        int | None, "how long the topic's records stay on the brokers' disks, in ms; -1: no limit; null if not tiered"
+    ]
 
 
 def _topic_facts(view: ClusterView) -> list[TopicFacts]:
@@ -287,13 +289,14 @@ def alter(
     if replication_factor is not None:
         if partitions is not None or brokers or settings:
             raise UsageError(
-                "--replication-factor cannot be combined with other changes",
-                "make the other changes with another command",
+                "--replication-factor cannot be combined with other changes to the topic",
+                "run `logctl topic alter` twice: once with --replication-factor, and once without",
             )
         return _change_replication_factor(topic, replication_factor, throttle, per_broker, allow)
     if (throttle, per_broker, allow) != (None, PER_BROKER, ()):
         raise UsageError(
-            "--throttle, --per-broker and --allow apply only with --replication-factor", "leave out these options"
+            "--throttle, --per-broker and --allow apply only with --replication-factor",
+            "add --replication-factor, or omit --throttle, --per-broker and --allow",
         )
     return AlterTopic(topic, partitions, brokers, settings)
 
@@ -423,7 +426,7 @@ def trim(
         text = read_text(offset_json_file, "--offset-json-file")
         return TrimAsListed(read_cuts(text, source_name(offset_json_file)))
     if not topics:
-        raise UsageError("no topic was named", "see `logctl topic trim --help`")
+        raise UsageError("no topic was named", "name the topics or partitions to delete records from")
     return TrimBefore(parse_places(topics), cut_of(before_offset, before))
 
 
@@ -449,6 +452,6 @@ def delete(
     from logctl.admin.topics.topics import selection_of
 
     if not (topics or regex or matching):
-        raise UsageError("no topic was named", "see `logctl topic delete --help`")
+        raise UsageError("no topic was named", "name the topics to delete; `logctl topic list` lists the topics")
     meant = selection_of(dict.fromkeys(topics), regex)
     return DeleteTopics(tuple(dict.fromkeys(meant.names)), if_exists, meant.regex, internal, matching)

@@ -100,7 +100,7 @@ def describe(
             also=("--transactional-id",),
             also_adds=True,
             missing="no transactional id was named",
-            missing_hint="see `logctl txn list`",
+            missing_hint="run `logctl txn list` to list the transactional ids",
         ),
     ],
 ) -> View:

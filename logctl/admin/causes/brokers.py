@@ -146,7 +146,8 @@ def _start_hint(evidence: Evidence, node_id: int) -> str:
     if node_id in evidence.faults:
         return evidence.faults[node_id].hint
     if node is not None:
-        action = f"process {node.pid} runs, but has not joined the cluster" if node.is_running else "start the node"
+        not_joined = f"the node's process {node.pid} runs, but has not joined the cluster"
+        action = not_joined if node.is_running else "start the node"
         return f"{action}; the node's log file is {node.diary}" if node.diary else action
     if node_id in evidence.emptied:
         return (
@@ -184,7 +185,7 @@ def _drain_remedies(evidence: Evidence, broker: int, down: set[int], damage: _Da
     factor = max((view.topics[name].replication_factor for name in damage.topics[broker]), default=0)
     if damage.offline[broker] or not 0 < factor <= len(view.brokers.keys() - down) or broker in view.brokers:
         return []
-    return [change_remedy("move the replicas to other brokers", "reassign execute", drain=[str(broker)])]
+    return [change_remedy(f"move broker {broker}'s replicas to other brokers", "reassign execute", drain=[str(broker)])]
 
 
 def _last_fetch_ms(view: ClusterView, broker: int) -> int | None:

@@ -65,7 +65,7 @@ def _is_freeing(volume: FillingVolume) -> bool:
 
 
 def _culprit_text(volume: FillingVolume) -> str:
-    freeing = f"space is being freed ({size_text(volume.freeing_bytes)})"
+    freeing = f"disk space is being freed ({size_text(volume.freeing_bytes)})"
     if volume.topic_rate:
         growing = f"topic {volume.topic} grows by {rate_text(volume.topic_rate)}"
         return f"{growing}; {freeing}" if _is_freeing(volume) else growing
@@ -74,7 +74,7 @@ def _culprit_text(volume: FillingVolume) -> str:
     if volume.topic is not None:
         return f"the largest topic is {volume.topic} ({size_text(sum(volume.replica_sizes))})"
     logs = f"Kafka's logs take only {size_text(sum(directory.size_bytes for directory in volume.directories))}"
-    return f"other data fills the volume; {logs}" if _knows_deletions(volume) else logs
+    return f"files other than Kafka's logs fill the volume; {logs}" if _knows_deletions(volume) else logs
 
 
 def _knows_deletions(volume: FillingVolume) -> bool:

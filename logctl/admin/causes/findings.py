@@ -27,7 +27,7 @@ from logctl.admin.wording import listed
 _TITLES: Final = {
     "differing-settings": "Brokers have different settings",
     "group-coordinators": "Groups have no coordinator",
-    "lagging-quorum": "Observers lag behind the quorum",
+    "lagging-quorum": "Observers lag behind the metadata quorum",
     "offline-log-dirs": "A log directory is offline",
     "rack-spread": "Partitions are in too few racks",
     "stuck-moves": "A reassignment is stuck",
@@ -49,7 +49,7 @@ def throttle_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Ca
             "cluster",
             "A replication throttle is left over",
             f"a throttle ({rate}) is set on {where}, but no reassignment is running",
-            hint="remove the throttle: it slows later reassignments and the recovery of lagging brokers",
+            hint="remove the replication throttle: it slows later reassignments and the recovery of lagging brokers",
             effects=effects_of(found),
             remedies=[change_remedy("remove the throttles", "reassign throttle clear", everything=True)],
         )

@@ -214,12 +214,12 @@ def _lost(backlog: Backlog) -> Cause | None:
         "group-losing-records",
         "critical" if backlog.members else "warning",
         f"group {backlog.group}",
-        f"Group {backlog.group} has lost records",
+        f"Group {backlog.group} has lost unread records",
         f"{counted(lost, 'record')} of {'topic' if len(numbers) == 1 else 'topics'} {listed(numbers)} "
         "deleted before being read",
         hint="auto.offset.reset decides where the consumers resume; 'latest' also skips the remaining records",
         effects=_partition_effects(behind),
-        remedies=[_reset("reset to the earliest offset", backlog, topics, to_earliest=True)],
+        remedies=[_reset("reset the group to the earliest offset", backlog, topics, to_earliest=True)],
     )
 
 

@@ -112,7 +112,7 @@ def _not_running(name: str, instances: Iterable[InstanceStatus], time_ms: int) -
     reported_ms = max((status.updated_ms for status in instances), default=None)
     age_ms = None if reported_ms is None else max(0, time_ms - reported_ms)
     since = "" if age_ms is None else f"; the mirror last reported its status {duration_text(age_ms)} ago"
-    hint = f"start the mirror with `logctl mirror run`, or remove its state with `logctl mirror delete {name}`"
+    hint = f"start the mirror with `logctl mirror run`, or delete the mirror with `logctl mirror delete {name}`"
     return _finding(name, _NOT_RUNNING + since, hint)
 
 
@@ -156,7 +156,7 @@ def _delay_findings(name: str, delays_ms: Mapping[str, int], retention_ms: Mappi
             findings.append(_finding(name, f"{_NEAR_RETENTION}{topic}: {figures}", hint))
     if late := sorted((topic for topic in delays_ms if delays_ms[topic] >= _BEHIND_MS), key=lambda t: -delays_ms[t]):
         sentence = f"{_BEHIND}{duration_text(delays_ms[late[0]])} old; {counted(len(late), 'topic')} behind: "
-        hint = "if the delay grows, raise --rate of `logctl mirror run`, or start another instance of the mirror"
+        hint = "if the mirror's lag grows, raise --rate of `logctl mirror run`, or start another mirror instance"
         findings.append(_finding(name, sentence + listed(late), hint, Severity.INFO))
     return findings
 
@@ -216,5 +216,5 @@ def _remedies(name: str, start: str, found: Sequence[HealthFinding]) -> list[Rem
     if start == _STOPPED:
         resumable = (finding.sentence for finding in found if _RESUME in finding.hint)
         if topics := list(dict.fromkeys(sentence.removeprefix(_STOPPED).split()[0] for sentence in resumable)):
-            remedies.append(change_remedy("accept the record loss and resume", _RESUME, topics=topics, mirror=name))
+            remedies.append(change_remedy("accept record loss, resume mirroring", _RESUME, topics=topics, mirror=name))
     return remedies

@@ -67,7 +67,7 @@ def quota_causes(evidence: Evidence) -> Iterator[Cause]:
             "cluster",
             "All producers are throttled",
             f"a default produce quota of {rate_text(quota.rate)} per client, per broker was set from this machine",
-            hint="if the quota was set to keep a disk from filling, remove the quota once the disk has free space",
+            hint="if the produce quota was set to keep a disk from filling, remove it once the disk has free space",
             remedies=[change_remedy("remove the quota", "quota unset", limits=[_LIMIT], client_defaults=True)],
             since_ms=quota.set_ms,
             variant="quota",

@@ -52,7 +52,7 @@ _TASKS: Final = {
     "read": _TierEvent("remote reads fail", "tier-failing", "Reads from remote storage fail", _CHECK_STORE),
     "local retention": _TierEvent("local retention fails", "tier-failing", "Local retention fails", _CHECK_STORE),
     "follower": _TierEvent(
-        "new replicas cannot start", "tier-failing", "New tiered replicas cannot start", _CHECK_STORE
+        "new replicas cannot start", "tier-failing", "New replicas of tiered topics cannot start", _CHECK_STORE
     ),
     "deletion": _TierEvent("deletions fail", "tier-failing", "Deletions in remote storage fail", _CHECK_STORE),
     "metadata": _TierEvent(
@@ -73,7 +73,7 @@ _OTHER_URL: Final = _TierEvent(
 )  # fmt: skip
 _FEW_REPLICAS: Final = _TierEvent(
     "too few replicas", "tier-misconfigured", "Remote log metadata has too few replicas",
-    f"add replicas: without {METADATA_TOPIC}, no broker finds the remote segments",
+    f"add replicas to topic {METADATA_TOPIC}: without that topic, no broker finds the remote segments",
 )  # fmt: skip
 _EVENTS: Final = (*_TASKS.values(), _STALLED, _BEHIND, _NO_STORE, _OTHER_URL, _FEW_REPLICAS)
 
@@ -176,7 +176,7 @@ def _is_far_behind(partition: PartitionTier) -> bool:
 
 
 def _backlog(partitions: Sequence[PartitionTier]) -> str:
-    return f"the upload backlog is {size_text(sum(one.backlog_bytes or 0 for one in partitions))}"
+    return f"the remote storage upload backlog is {size_text(sum(one.backlog_bytes or 0 for one in partitions))}"
 
 
 def _store_findings(status: TierStatus) -> Iterator[HealthFinding]:

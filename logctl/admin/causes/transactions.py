@@ -58,7 +58,10 @@ def _hint(transaction: BlockingTransaction) -> str:
     if transaction.is_hanging:
         return "no coordinator will end the transaction; an abort discards its records in this partition"
     if transaction.state == "Ongoing":
-        return "check the producer first: termination fences a running producer, and discards the transaction's records"
+        return (
+            "before you terminate the open transaction, check whether its producer still runs: "
+            "terminating discards the transaction's records and fences the producer"
+        )
     return transaction.hint
 
 

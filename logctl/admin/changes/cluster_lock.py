@@ -19,7 +19,7 @@ from logctl.errors import Declined
 
 def only_run_on(cluster_id: str | None, folder: Path, owner: str) -> AbstractContextManager[None]:
     """Hold the cluster. `folder`: of the journal. Raises Declined, naming the owner, while another run has it."""
-    hint = "wait for the running playbook to finish; see `logctl playbook history`"
+    hint = "wait for the running playbook to finish; `logctl playbook history` lists this machine's playbook runs"
     return _locked("cluster", cluster_id, folder, owner, "a playbook is running on this cluster already", hint)
 
 

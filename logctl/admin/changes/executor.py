@@ -417,7 +417,7 @@ class _Run:
         while sentences := self._findings(step):
             if self._halt is None and (first or self._deadline.expired):
                 refusal = f"{NOT_STARTED}: {step.sentence}, because {'; '.join(sentences)}"
-                hint = "resume with `logctl audit resume` when `logctl cluster health` no longer reports the problem"
+                hint = "run `logctl audit resume` when `logctl cluster health` shows that the failed check passes"
                 self._halt = Declined(refusal, hint)
             if self._halt is not None:
                 return

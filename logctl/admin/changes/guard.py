@@ -119,7 +119,7 @@ def _forbidden(plan: Plan, facts: Facts) -> Ruling | None:
         return Ruling(
             GuardVerdict.REFUSE,
             f"cannot {plan.title}: {_context(facts)} is read-only{known}",
-            "see `logctl context show`",
+            "run `logctl context show` to see the context's guard (its protection against changes)",
         )
     return None
 

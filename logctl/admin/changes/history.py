@@ -108,12 +108,12 @@ class JournalledPlan:
         if self.running:
             raise Declined(
                 f"plan {self.plan_id} cannot be {verb}: process {self.pid} of {self.by} is still running the plan",
-                "wait for that process to finish, or stop it",
+                f"wait for logctl process {self.pid} to finish, or stop that process",
             )
         if self.undone_by is not None and self.undone_whole:
             raise Declined(
                 f"plan {self.plan_id} cannot be {verb}: it was undone by plan {self.undone_by}",
-                f"to revert the undo, if possible, run `logctl audit undo {self.undone_by}`",
+                f"to try to restore the changes of plan {self.plan_id}, run `logctl audit undo {self.undone_by}`",
             )
 
     # -- one entry after the other -----------------------------------------------------------------------------------
@@ -184,7 +184,7 @@ class History(NamedTuple):
             return found[0]
         if found:
             ids = ", ".join(one.plan_id for one in found[:5])
-            raise UsageError(f"{wanted!r} matches several plan ids: {ids}", "give more characters of the id")
+            raise UsageError(f"{wanted!r} matches several plan ids: {ids}", "give more characters of the plan id")
         hint = "run `logctl audit list` for the plan ids of the changes made from this machine"
         raise UsageError(f"the audit journal has no plan {wanted!r}", hint)
 

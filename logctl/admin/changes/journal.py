@@ -112,8 +112,8 @@ class Journal:
     def _unwritable(self, error: OSError) -> Unwritable:
         return Unwritable(
             f"the audit journal {self.path} cannot be written: {error.strerror}",
-            "a change that is not in the journal cannot be resumed or undone: make the folder writable, name another "
-            "folder with XDG_STATE_HOME, or set LOGCTL_JOURNAL=off to go ahead without a journal",
+            "a change that is not in the journal cannot be resumed or undone: make the journal's folder writable, "
+            "name another folder with XDG_STATE_HOME, or set LOGCTL_JOURNAL=off to go ahead without a journal",
         )
 
     # -- reading -----------------------------------------------------------------------------------------------------

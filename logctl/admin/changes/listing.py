@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from logctl.admin.changes.history import JournalledPlan
 
 
-UNNAMED: Final = "no plan was named"
+UNNAMED: Final = "no plan id was given"
 
 
 class ListedPlan(TypedDict):
@@ -56,7 +56,7 @@ class ShownPlan(ListedPlan):
     pid: Annotated[int, "id of the process that started the change"]
     error: Annotated[str, "error message; empty if the change did not fail"]
     changed_at: Annotated[str, "time of the plan's latest entry in the audit journal: ISO 8601, UTC"]
-    resumed_by: Annotated[list[str], "user@host of each run that resumed the plan"]
+    resumed_by: Annotated[list[str], "user@host of each logctl command that resumed the plan"]
     warnings: list[str]
     changes: list[ShownChange]
     steps: list[ShownStep]

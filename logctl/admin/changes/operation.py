@@ -132,14 +132,14 @@ def refuse_other_services(plan: Plan, snapshot: Snapshot, source: str) -> None:
         if set(planned.split(",")).isdisjoint(found.split(",")):
             raise UsageError(
                 f"{source} was made for the service at {planned}, but the selected service is at {found}",
-                f"select the plan's service with --{name} or -C",
+                f"use --{name} or -C to select the service that the plan was made for, at {planned}",
             )
         for field, present in snapshot.service_ids.get(name, {}).items():
             if (expected := plan.service_ids.get(name, {}).get(field, present)) != present:
                 raise UsageError(
                     f"{source} was made for the service with {field} {expected}, "
                     f"but the service at {found} has {field} {present}",
-                    f"start the plan's service at {planned} again",
+                    f"start the {name} service that the plan was made for, at {planned}",
                 )
 
 

@@ -74,7 +74,7 @@ def _renewed(name: str, seen: Mapping[str, Any]) -> str:
 
 def _program(name: str, seen: Mapping[str, Any]) -> str:
     home = f" in {seen['kafka_home']}" if seen.get("kafka_home") else ""
-    return f"the node on {name} now runs the engine {seen['engine']}{home} from executable {seen['executable']}"
+    return f"the node on {name} now runs broker engine {seen['engine']}{home} from executable {seen['executable']}"
 
 
 def _token(name: str, seen: Mapping[str, Any]) -> str:
@@ -90,7 +90,7 @@ _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "process": lambda name, seen: f"node {name.partition('@')[0]} is running",
     "restart": lambda name, seen: f"node {name.partition('@')[0]} was restarted",
     "service": lambda name, seen: f"the node on {name.partition('@')[0]} was restarted",
-    "engine": lambda name, seen: f"node {name.partition('@')[0]} now runs the engine {seen['engine']}",
+    "engine": lambda name, seen: f"node {name.partition('@')[0]} now runs broker engine {seen['engine']}",
     "program": _program,
     "throttles": _throttles_removed,
     "compaction": lambda name, seen: f"triggered the compaction of topic {name}",

@@ -91,7 +91,8 @@ class CatalogueEntry:
         given = self._converted(arguments)
         for field in self.fields:
             if field.required and given.get(field.name) in (None, "", (), {}):
-                raise UsageError(field.missing, field.about.missing_hint or f"see `logctl {self.name} --help`")
+                usage = f"`logctl {self.name} --help` lists the arguments"
+                raise UsageError(field.missing, field.about.missing_hint or usage)
         return given
 
     def command_line(self, arguments: Mapping[str, Any]) -> str:

@@ -200,5 +200,5 @@ def refuse_other_cluster(planned: str | None, found: str | None, whose: str) -> 
     if planned is not None and found is not None and planned != found:
         raise UsageError(
             f"{whose} was made for cluster {planned}, but the connected cluster is {found}",
-            "select the plan's cluster with -b or -C",
+            "use -b or -C to connect to the cluster that the plan was made for",
         )

@@ -52,9 +52,9 @@ def _step_of(step: Step, change: Change) -> Step:
 def _effects(change: Change) -> Iterable[str]:
     topic, before, after = change.resource.name, change.before or {}, change.after or {}
     if before["uploads"] and not after["uploads"]:
-        yield f"stop the uploads of topic {topic}, and keep its remote records readable"
+        yield f"stop the uploads of topic {topic} to remote storage, and keep its remote records readable"
     elif after["uploads"] and not before["uploads"]:
-        yield f"resume the uploads of topic {topic}"
+        yield f"resume the uploads of topic {topic} to remote storage"
     if names := [name for name, value in after["configs"].items() if value != before["configs"][name]]:
         yield f"restore {', '.join(names)} of topic {topic}"
 

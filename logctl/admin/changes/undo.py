@@ -112,12 +112,12 @@ def _nodes_needed(undo: Undo) -> set[int]:
 def _no_way_back(step: Step, gone: set[int]) -> str:
     """Why the step cannot be taken back, when the nodes `gone` have left the cluster; empty when it can."""
     if step.undo is None:
-        return "the step is irreversible"
+        return "this step of the plan is irreversible"
     if missing := sorted(gone & _nodes_needed(step.undo)):
         ids = ", ".join(map(str, missing))
         return f"node {ids} has left the cluster" if len(missing) == 1 else f"nodes {ids} have left the cluster"
     is_lost = secrets_missing(concealed(step.undo.arguments))
-    return "the previous value is a secret, which is not kept in the audit journal" if is_lost else ""
+    return "the value to restore is a secret, which is not kept in the audit journal" if is_lost else ""
 
 
 def _way_back(plan: Plan, step: Step) -> Step:

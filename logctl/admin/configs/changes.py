@@ -72,7 +72,7 @@ class ChangeSettings(NamedTuple):
             raise UsageError("no setting was named")
         for name, edit in self.changes.items():
             if isinstance(edit, Append | Subtract) and not edit.entries:
-                raise UsageError(f"{name}: no list entry was named to append or subtract")
+                raise UsageError(f"{name}: no value was given to append to or subtract from the setting's list")
 
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
@@ -132,7 +132,7 @@ class _Part:
         if config.type not in ("list", "unknown"):
             raise OperationFailed(
                 f"{name} is not a list setting, so entries cannot be appended or subtracted",
-                "run `logctl config set` to replace the value",
+                "run `logctl config set` to replace the setting's whole value",
             )
         held = config.value if config.is_set else config.default
         return None if held is None else entries_of(held)
@@ -402,7 +402,7 @@ def _altered(name: str, value: Any) -> tuple[int, str | None]:
     if value == HIDDEN:
         raise UsageError(
             f"the plan does not contain the value of {name}: plans never store secrets",
-            "run the original command again with the secret",
+            f"repeat the command that made the plan, this time with the value of {name}",
         )
     return _SET, value
 

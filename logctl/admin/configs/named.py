@@ -46,7 +46,7 @@ class Named(NamedTuple):
         if self.every is not None:
             raise UsageError(
                 f"no {self.every} was named, so every {self.every} would be changed",
-                "name the entities to change with --entity-name",
+                f"name the {self.every} to change with --entity-name",
             )
         refuse_patterns([entity.name for entity in self.entities if entity.kind == "topic"], "--topics-matching")
 

@@ -49,7 +49,7 @@ def _config(present: Mapping[str, str], arguments: Arguments) -> dict[str, str]:
         if HIDDEN in value:
             raise UsageError(
                 f"connector {arguments['name']}: setting {key} contains the placeholder {HIDDEN} instead of a secret",
-                "write the whole value, or a reference to a config provider such as ${env:NAME}",
+                "write the setting's value with its secret, or a reference to a config provider such as ${env:NAME}",
             )
     return {key: value for key, value in present.items() if key not in arguments["unset"]} | changed
 
@@ -93,7 +93,8 @@ def _delete(api: ConnectApi, arguments: Arguments) -> Result:
             return f"deleted connector {name}", None
         backoff.pause(api.deadline)
     raise DeadlineExceeded(
-        f"the deletion of connector {name} was not confirmed {api.deadline.limit}", "see `logctl connector list`"
+        f"the deletion of connector {name} was not confirmed {api.deadline.limit}",
+        f"run `logctl connector list` to check whether connector {name} still exists",
     )
 
 
@@ -112,7 +113,7 @@ def _set_state(state: str, api: ConnectApi, arguments: Arguments) -> Result:
     after = settled(api, Expectation(before.name, state, stale, concerns=lambda instance: instance.task not in failed))
     if state == RUNNING and after.failures:
         restart = shell_words.join(["logctl", "connector", "restart", after.name, "--failed"])
-        hint = f"resuming does not restart a failed task: remove the cause, then run `{restart}`"
+        hint = f"resuming a connector does not restart a failed task: fix the cause, then run `{restart}`"
         raise OperationFailed(f"connector {after.name} is {summary(after)}; {after.cause}", hint)
     message, seen = _result({RUNNING: "resumed"}.get(state, state), after)
     return (f"{message}; {after.cause}" if after.failures else message), seen

@@ -42,16 +42,17 @@ class ConnectorDefinition(NamedTuple):
         """Raises UsageError."""
         lead = f"{self.where}: " if self.where else ""
         if not self.name:
-            raise UsageError(f"{lead}the connector has no name", "add the setting `name`, or give --name")
+            raise UsageError(f"{lead}the connector has no name", "add the connector setting `name`, or give --name")
         if not self.name.isprintable() or self.name != self.name.strip():
             raise UsageError(f"{lead}the connector name {self.name!r} has control characters or surrounding blanks")
         if self.config.get("name", self.name) != self.name:
             raise UsageError(
                 f"{lead}the connector is named {self.name}, but its setting `name` differs",
-                "use the same name in both places, or remove the setting",
+                "make the setting `name` equal to the connector's name, or remove that setting",
             )
         if not self.config.get(CLASS, "").strip():
-            raise UsageError(f"{lead}connector {self.name} has no {CLASS}", "see `logctl connector plugins`")
+            hint = "run `logctl connector plugins` to list the connector classes"
+            raise UsageError(f"{lead}connector {self.name} has no {CLASS}", hint)
 
 
 def read_definitions(paths: Iterable[str], name: str | None = None) -> tuple[ConnectorDefinition, ...]:
@@ -126,7 +127,7 @@ def _entries(document: Value) -> list[Value]:
 
 def _pairs(value: Value) -> dict[str, Value]:
     if not value.is_mapping:
-        hint = "write JSON or YAML, or give a file of name=value lines the suffix .properties"
+        hint = "define the connector in JSON or YAML, or as name=value lines in a file named *.properties"
         raise value.wrong("a mapping of names to values was expected", hint)
     return value.pairs()
 

@@ -49,7 +49,7 @@ class ListedConnector(ConnectorFacts):
 class ConnectorSetting(TypedDict):
     name: str
     value: Annotated[str, "the setting's value, with secrets replaced by '(not shown)'"]
-    task: Annotated[int | None, "with --task-settings: id of the task that has the setting"]
+    task: Annotated[int | None, "with --task-settings: id of the connector task that has the setting"]
 
 
 class DescribedConnector(ListedConnector):
@@ -68,7 +68,7 @@ class ConnectorOffset(TypedDict):
 
 
 class ListedPlugin(TypedDict):
-    name: Annotated[str, "the plugin's class name"]
+    name: Annotated[str, "the Connect plugin's class name"]
     type: str
     version: str | None
 

@@ -84,4 +84,4 @@ def store_level(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, Sta
             return f"logger {name} is now at level {level} on the worker at {api.service.url}{others}", seen
         backoff.pause(api.deadline)
     message = f"the Connect worker did not report level {level} for logger {name} {api.deadline.limit}"
-    raise DeadlineExceeded(message, "check with `logctl connector loggers`")
+    raise DeadlineExceeded(message, "check the log levels with `logctl connector loggers`")

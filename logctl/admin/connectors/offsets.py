@@ -25,7 +25,7 @@ from logctl.security.secrets import HIDDEN, Secret
 
 KIND: Final = "connector-offsets"
 Offsets = Mapping[str, str | None]
-_FILE_HINT: Final = "write the file like the output of `logctl connector offsets NAME -o json`"
+_FILE_HINT: Final = "write the offsets file like the output of `logctl connector offsets NAME -o json`"
 
 
 def canonical(value: Any) -> str:
@@ -79,14 +79,18 @@ def parse_offsets(
             raise UsageError(f"the partition {masked_text(canonical(key))} is given twice")
         found[canonical(key)] = None if value is None else canonical(value)
     if not found:
-        raise UsageError("no offset was given", "give TOPIC:PARTITION=OFFSET, --partition with --offset, or --file")
+        raise UsageError(
+            "no offset was given",
+            "give the connector's offsets as TOPIC:PARTITION=OFFSET, with --partition and --offset, or with --file",
+        )
     return found
 
 
 def _sink_entry(name: str, text: str) -> tuple[Any, Any]:
     topic, _, number = name.rpartition(":")
     if not (topic and number.isdecimal() and (text.isdecimal() or text == "null")):
-        raise UsageError(f"{name}={text} is not of the form TOPIC:PARTITION=OFFSET", "write it like orders:0=1500")
+        hint = "write a sink connector's offset like orders:0=1500"
+        raise UsageError(f"{name}={text} is not of the form TOPIC:PARTITION=OFFSET", hint)
     offset = None if text == "null" else {"kafka_offset": int(text)}
     return {"kafka_topic": topic, "kafka_partition": int(number)}, offset
 
@@ -124,10 +128,10 @@ class ChangeOffsets(NamedTuple):
             note = "has no offsets" if self.offsets is None else "already has the requested offsets"
             return Plan(title, notes=(f"connector {name} {note}",), wants=self.wants())
         if connector.target_state != STOPPED:
-            hint = "run `logctl connector stop` first, and `logctl connector resume` afterwards"
+            hint = "run `logctl connector stop`, change the connector's offsets, then run `logctl connector resume`"
             raise OperationFailed(f"cannot {title}: the connector is {connector.instance.state}, not stopped", hint)
         if self.offsets is not None and _has_secret(after, unmistakable(connector.secrets)):
-            hint = "remove all offsets with `logctl connector reset-offsets`"
+            hint = "remove all of the connector's offsets with `logctl connector reset-offsets`"
             message = f"cannot {title}: a partition or an offset contains a secret, or the placeholder {HIDDEN}"
             raise UsageError(message, hint)
         before = {partition: present.get(partition) for partition in after}
@@ -193,11 +197,11 @@ def _changed(api: ConnectApi, name: str, wanted: Offsets, verb: str) -> tuple[st
         raise PartialFailure(
             f"the offsets of connector {name} were changed in {len(moved)} of {len(due)} partitions: {abridged(moved)}",
             [f"not changed: {abridged([_label(partition) for partition in left])}: {reason}"],
-            "see `logctl connector offsets`; `logctl audit undo last` restores the previous offsets",
+            "`logctl connector offsets` shows the current offsets; `logctl audit undo last` restores the previous ones",
         )
     if refusal is not None and left is not None:
         raise refusal
-    raise DeadlineExceeded(reason, "some offsets may have changed: check with `logctl connector offsets`")
+    raise DeadlineExceeded(reason, "some connector offsets may have changed: check with `logctl connector offsets`")
 
 
 def _send(api: ConnectApi, name: str, offsets: Offsets | None) -> OperationFailed | None:

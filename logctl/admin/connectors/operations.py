@@ -207,7 +207,7 @@ def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dic
         if HIDDEN in value and masked.get(key) != value:
             raise UsageError(
                 f"connector {definition.name}: setting {key} contains the placeholder {HIDDEN} instead of a secret",
-                "write the whole value, or a reference to a config provider such as ${env:NAME}",
+                "write the setting's value including the secret, or refer to a config provider such as ${env:NAME}",
             )
     return {key: clear[key] if HIDDEN in value else value for key, value in sorted(config.items())}
 

@@ -98,7 +98,7 @@ def unknown_plugin(api: ConnectApi, plugin: str) -> OperationFailed | None:
     if any(_is_named(class_name, plugin) for class_name in installed):
         return None
     near = near_names(plugin.rpartition(".")[2], [class_name.rpartition(".")[2] for class_name in installed])
-    hint = f"did you mean {near[0]}?" if near else "see `logctl connector plugins`"
+    hint = f"did you mean {near[0]}?" if near else "run `logctl connector plugins` to list the installed plugins"
     return NotFound(f"the Connect worker has no plugin {plugin}", hint)
 
 
@@ -116,7 +116,7 @@ def validate(api: ConnectApi, config: Mapping[str, str]) -> None:
             names_by_error.setdefault(" ".join(masked_text(str(message), secrets).split()), []).append(value["name"])
     if names_by_error:
         errors = "; ".join(f"{', '.join(names)}: {message[:400]}" for message, names in names_by_error.items())
-        hint = f"see `logctl connector settings {config[CLASS].strip().rpartition('.')[2]}`"
+        hint = f"`logctl connector settings {config[CLASS].strip().rpartition('.')[2]}` lists the plugin's settings"
         raise OperationFailed(f"connector {config['name']} has invalid settings: {errors}", hint)
 
 

@@ -64,7 +64,7 @@ class Selected(NamedTuple):
 
     def check(self) -> None:
         if not self.operation.names and not self.patterns:
-            raise UsageError("no connector was named", "give names, or a pattern with --matching")
+            raise UsageError("no connector was named", "give connector names, or a pattern with --matching")
         self.operation.check()
 
     def resolve(self, session: Session) -> NamedOperation:
@@ -87,7 +87,9 @@ class PatchSettings(NamedTuple):
 
     def check(self) -> None:
         if not self.settings and not self.unset:
-            raise UsageError("no setting was given", "give NAME=VALUE, or --unset NAME")
+            raise UsageError(
+                "no connector setting was given", "give a connector setting as NAME=VALUE, or --unset NAME"
+            )
         if both := sorted(set(self.unset).intersection(self.settings)):
             raise UsageError(
                 f"setting {both[0]} is both set and unset", f"give either {both[0]}=VALUE or --unset {both[0]}"
@@ -101,7 +103,7 @@ class PatchSettings(NamedTuple):
         existing = connector_names(api)
         names = [name for name in existing if matches(name, [self.name])] if self.is_pattern else [self.name]
         if not names:
-            raise OperationFailed(f"no connector matches {self.name}", "see `logctl connector list`")
+            raise OperationFailed(f"no connector matches {self.name}", "`logctl connector list` lists the connectors")
         given = dict(self.settings)
         definitions = []
         for name in names:

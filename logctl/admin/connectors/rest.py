@@ -85,12 +85,13 @@ class ConnectApi:
             return self._not_connect(path) if response.document is None else NotFound(message)
         if response.status == 400 and response.document is None and not is_addressable(unquote(path.replace("/", ""))):
             return OperationFailed(
-                f"the Connect worker's HTTP server refuses the path {path}", "use a name without '/', '\\' and '%'"
+                f"the Connect worker's HTTP server refuses the path {path}",
+                "use a connector, plugin or logger name without '/', '\\' and '%'",
             )
         if _is_rebalancing(response):
             return OperationFailed(
                 f"the Connect workers did not finish their rebalance {self.deadline.limit}: {message}",
-                "repeat the command, or raise --timeout",
+                "repeat the command after the Connect workers' rebalance, or raise --timeout",
             )
         if _is_transient(response) and not repeatable:
             return DeadlineExceeded(f"the Connect worker did not confirm the request: {message}", SILENT_WORKER_HINT)
@@ -101,7 +102,7 @@ class ConnectApi:
     def _not_connect(self, path: str) -> OperationFailed:
         return OperationFailed(
             f"the server at {self.service.url} does not answer {path.partition('?')[0]} as a Connect worker does",
-            "check the URL, and that the worker has finished starting",
+            "check the Connect worker's URL, and that the worker has finished starting",
         )
 
 

@@ -114,7 +114,9 @@ def settled(api: ConnectApi, expected: Expectation) -> Connector:
     raise DeadlineExceeded(
         f"connector {expected.name} was not reported as {expected.state or 'ready'} {deadline.limit}: "
         f"{seen or 'the worker did not respond'}",
-        f"check with `{_describe_command(expected.name)}`, or raise --timeout" if seen else SILENT_WORKER_HINT,
+        f"check the connector with `{_describe_command(expected.name)}`, or raise --timeout"
+        if seen
+        else SILENT_WORKER_HINT,
     )
 
 
@@ -129,7 +131,10 @@ def summary(connector: Connector) -> str:
 
 def _failure(name: str, instance: Instance) -> OperationFailed:
     subject = f"connector {name}" if instance.task is None else f"task {instance.task} of connector {name}"
-    hint = f"the worker has accepted the change; for the stack trace, run `{_describe_command(name)} --trace`"
+    hint = (
+        f"the Connect worker has accepted the change to connector {name}; "
+        f"for the stack trace of the failure, run `{_describe_command(name)} --trace`"
+    )
     return OperationFailed(f"{subject} failed: {instance.cause}", hint)
 
 

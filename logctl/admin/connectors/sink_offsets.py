@@ -50,7 +50,7 @@ def _compare(api: ConnectApi, positions: Mapping[tuple[str, int], int], deadline
     unknown = [f"{key[0]}:{key[1]}" for key in positions if key not in existing and key[0] not in snapshot.failures]
     if unknown:
         message = f"no offset was changed, because these partitions do not exist: {abridged(unknown)}"
-        raise UnknownPartitions(message, "see `logctl topic describe`")
+        raise UnknownPartitions(message, "run `logctl topic describe` to list a topic's partitions")
     for failure in snapshot.failures.values():
         raise failure
     return tuple(

@@ -40,7 +40,7 @@ class Instance(NamedTuple):
 
     @property
     def cause(self) -> str:
-        return root_cause(self.trace) or "the worker reports no cause"
+        return root_cause(self.trace) or "the Connect worker reports no cause of the failure"
 
 
 class Connector(NamedTuple):
@@ -151,7 +151,7 @@ def matches(name: str, patterns: Iterable[str]) -> bool:
 
 def unknown_connector(name: str, existing: Iterable[str] = ()) -> NotFound:
     near = near_names(name, existing)
-    hint = f"did you mean {' or '.join(near)}?" if near else "see `logctl connector list`"
+    hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl connector list` to list the connectors"
     if is_pattern(name):
         hint = f"to select every matching connector, use --matching '{name}'"
     return NotFound(f"connector {name} does not exist", hint)

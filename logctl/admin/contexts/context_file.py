@@ -26,7 +26,7 @@ def parse(text: str, source: str, known: Mapping[str, Sequence[str]]) -> tuple[s
     if len(roots) > 1:
         raise UsageError(
             f"{source}, line {roots[1].start_mark.line + 1}: a second YAML document begins here",
-            "move the second document's contexts under `contexts` of the first document, and remove the line ---",
+            "in the contexts file, put all contexts under one `contexts` key, and remove the YAML separator line ---",
         )
     return _Reader(source, known).contexts(roots[0]) if roots else (None, {})
 

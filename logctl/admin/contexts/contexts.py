@@ -87,7 +87,8 @@ def made(
         command_config = os.path.abspath(os.path.expanduser(command_config))
         named += [given.value for given in from_file(command_config)[0] if given.name == "bootstrap.servers"]
     if not any(named) and properties.keys().isdisjoint(("connect.url", "schema.registry.url")):
-        raise UsageError(f"no bootstrap address was given for context {name}", "give the address as -b HOST:PORT")
+        hint = "give the bootstrap address as -b HOST:PORT"
+        raise UsageError(f"no bootstrap address was given for context {name}", hint)
     if bootstrap_servers:
         parse_addresses(bootstrap_servers)
     return Context(check_name(name), bootstrap_servers, properties, command_config, cluster_id, colour, guard)
@@ -106,7 +107,7 @@ class Contexts(NamedTuple):
         from difflib import get_close_matches
 
         near = get_close_matches(name, self.contexts, 3)
-        hint = f"did you mean {' or '.join(near)}?" if near else "see `logctl context list`"
+        hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl context list` to list the contexts"
         raise UsageError(f"there is no context {name}", hint)
 
     def with_context(self, context: Context) -> Contexts:
@@ -149,7 +150,8 @@ def there_are_some() -> bool:
 def check_name(name: str) -> str:
     """Raises UsageError for what cannot be the name of a context."""
     if not _NAME.fullmatch(name):
-        raise UsageError(f"{name!r} cannot be the name of a context", "use only letters, digits, '.', '_' and '-'")
+        hint = "use only letters, digits, '.', '_' and '-' in a context name"
+        raise UsageError(f"{name!r} cannot be the name of a context", hint)
     return name
 
 

@@ -159,7 +159,10 @@ def check_list(field: str, texts: Sequence[str]) -> str:
 def check_setting(name: str, value: str) -> None:
     """Raises UsageError for a setting that `settings` cannot have."""
     if not _SETTING.fullmatch(name):
-        raise UsageError(f"{name!r} cannot be the name of a setting", "use only letters, digits, '.', '_' and '-'")
+        raise UsageError(
+            f"{name!r} cannot be the name of a setting",
+            "use only letters, digits, '.', '_' and '-' in a setting's name",
+        )
     if name in _OWN_FIELDS:
         raise UsageError(
             f"{name} cannot be given as a setting, because each node in the context has a field for it",

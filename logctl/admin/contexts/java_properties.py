@@ -50,7 +50,7 @@ def _tls(settings: TlsSettings) -> dict[str, str]:
     if not settings.check_certificate:
         raise UsageError(
             "enable.ssl.certificate.verification=false cannot apply to Java clients, which always check certificates",
-            "set ssl.truststore.location to the CA's certificate instead",
+            "leave certificate verification on, and set ssl.truststore.location to the CA's certificate",
         )
     properties = {"ssl.endpoint.identification.algorithm": "https" if settings.check_host_name else ""}
     if settings.versions:
@@ -59,7 +59,7 @@ def _tls(settings: TlsSettings) -> dict[str, str]:
         if settings.trust.path and os.path.isdir(settings.trust.path):
             raise UsageError(
                 f"{settings.trust.name}: Java's clients cannot read CA certificates from a folder",
-                "name a PEM file with the CA certificates instead",
+                "give the CA certificates as one PEM file, not as a folder",
             )
         properties["ssl.truststore.type"] = "PEM"
         properties["ssl.truststore.certificates"] = trusted_pem(settings.trust).decode()

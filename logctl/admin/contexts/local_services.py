@@ -42,7 +42,8 @@ def local_urls(kind: ServiceKind, cluster: Cluster, approach: Approach, deadline
         raise LocalServiceDown(f"{message} has died", restart_hint(latest))
     if latest.state == "failed":
         raise LocalServiceDown(f"{message} has failed to start: {latest.problem}", latest.advice or "")
-    raise LocalServiceDown(f"{message} is starting", f"wait, or see `logctl service logs {latest.name}`")
+    hint = f"wait until the service has started, or read its log with `logctl service logs {latest.name}`"
+    raise LocalServiceDown(f"{message} is starting", hint)
 
 
 def _cluster_id(

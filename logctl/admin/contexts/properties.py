@@ -201,7 +201,7 @@ def parse_properties(pairs: Iterable[str]) -> ClientProperties:
 
 
 def _refuse_prompt(purpose: str) -> str:
-    raise UsageError(f"{purpose}: this command cannot prompt for a secret", "use env:NAME or file:PATH")
+    raise UsageError(f"{purpose}: this command cannot prompt for a secret", "give the secret as env:NAME or file:PATH")
 
 
 def assemble(
@@ -273,7 +273,7 @@ def _checks(values: MergedProperties) -> tuple[bool, bool]:
 
 def _tls_warnings(settings: TlsSettings) -> list[str]:
     if not settings.check_certificate:
-        return ["certificates are not checked: anyone on the route to the broker can read and change the traffic"]
+        return ["TLS certificates are not checked: anyone on the route to the broker can read and change the traffic"]
     if not settings.check_host_name:
         return ["host names of certificates are not checked: any trusted certificate is accepted for any broker"]
     return []

@@ -51,7 +51,8 @@ def service_of(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> JsonS
     if service is None:
         raise NoService(
             f"no {kind.title} is known",
-            f"give --{kind.name} URL, set {kind.prefix}url in the context, or start one with `logctl {kind.name} run`",
+            f"give --{kind.name} URL, set {kind.prefix}url in the context, or start a {kind.title} with "
+            f"`logctl {kind.name} run`",
         )
     return service
 
@@ -134,7 +135,7 @@ def _url(kind: ServiceKind, url: str) -> str:
     if "@" in url:
         raise UsageError(
             f"the {kind.title} URL must not contain a user name or a password",
-            f"remove them from the URL, and set {kind.prefix}{LOGIN} instead",
+            f"remove the user name and password from the URL, and set {kind.prefix}{LOGIN} instead",
         )
     invalid = UsageError(f"{url!r} is not a valid {kind.title} URL", f"write the URL like {kind.example_url}")
     try:

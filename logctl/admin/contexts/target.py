@@ -132,7 +132,8 @@ def _addresses(known: ClientProperties, context: Context | None, target: Cluster
         return []
     if context is not None:
         raise UsageError(
-            f"context {context.name} has no bootstrap address", "add an address to the context, or give -b HOST:PORT"
+            f"context {context.name} has no bootstrap address",
+            f"add a bootstrap address to context {context.name}, or give -b HOST:PORT",
         )
     return _local(target)
 

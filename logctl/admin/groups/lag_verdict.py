@@ -180,7 +180,7 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
             f"the committed offset {last.committed} is beyond the end offset {known.log_end}: records were lost",
         )
     if lag == 0:
-        return "ok", "all records are read"
+        return "ok", "the group has read all records"
     if not known.read and not _is_self_assigned(points, patience_s):
         return "stopped", f"no member is assigned, and {counted(lag, 'record')} {'is' if lag == 1 else 'are'} unread"
     unread = f"{counted(lag, 'record')} unread"
@@ -299,7 +299,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     alike = sum(verdict.word == worst for _, verdict in judged)
     reason = worst_verdict.reason if len(judged) == 1 else f"{name}: {worst_verdict.reason}"
     if worst == "ok":
-        reason = "all records are read" if not any(lags) else "the group keeps up"
+        reason = "the group has read all records" if not any(lags) else "the group keeps up"
     elif alike > 1:
         reason += f" (and {alike - 1} more partition{'s' * (alike > 2)})"
     never = any(verdict.never for _, verdict in judged)

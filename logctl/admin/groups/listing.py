@@ -55,7 +55,7 @@ class DescribedGroup(TypedDict):
 
 
 class MemberOfGroup(DescribedMember):
-    name: Annotated[str, "the member's id, the same as the field `member`"]
+    name: Annotated[str, "the group member's id; the same value as the output field `member`"]
     group: str
 
 

@@ -27,7 +27,7 @@ class PeekedRecord(TypedDict):
     timestamp_ms: Annotated[int | None, "the record's timestamp, in ms since 1970"]
     key: Annotated[str | None, "the record key, decoded as UTF-8, with invalid bytes as \\xNN"]
     value: Annotated[str | None, "the record value, decoded as UTF-8, with invalid bytes as \\xNN"]
-    value_bytes: Annotated[int | None, "size of the record value; null for a tombstone"]
+    value_bytes: Annotated[int | None, "size of the record value in bytes; null for a tombstone"]
     headers: list[PeekedHeader]
 
 

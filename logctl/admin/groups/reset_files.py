@@ -101,7 +101,8 @@ def _columns(titles: list[str], where: str) -> list[int]:
     """Where the cells of a row stand under the titles. `group lag -o csv` calls the offset `committed`."""
     offset = "offset" if "offset" in titles else "committed"
     if offset not in titles:
-        raise UsageError(f"{where}: the file has no column `offset`", f"the file's columns: {', '.join(titles)}")
+        hint = f"the offsets file's columns: {', '.join(titles)}"
+        raise UsageError(f"{where}: the offsets file has no column `offset`", hint)
     return [titles.index(name) for name in ("group", "topic", "partition", offset) if name in titles]
 
 
@@ -109,7 +110,9 @@ def _number(text: str, what: str, largest: int) -> int:
     text = text.removesuffix(".0")  # as programs write that take every number for a fraction
     if not (text.isascii() and text.isdigit() and len(text) <= 19 and int(text) <= largest):
         hint = (
-            "a spreadsheet has rounded the number: format the column as text and export again" if "E+" in text else ""
+            "a spreadsheet has rounded a number: format its column as text and export the CSV file again"
+            if "E+" in text
+            else ""
         )
         raise UsageError(f"{what} {text!r} is not a number from 0 to {largest}", hint)
     return int(text)

@@ -34,7 +34,7 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     "kafka_consumergroup_lag": (_GROUP_PARTITION, "High watermark minus the group's committed offset."),
     "kafka_consumergroup_lag_sum": (_GROUP_TOPIC, "The group's lag in the topic's partitions with a committed offset."),
     "logctl_consumergroup_held_back_records": (_GROUP_TOPIC, "Unread records held back by open transactions."),
-    "logctl_consumergroup_lag_seconds": (_GROUP_PARTITION, "Age of the oldest unread record; 0 without lag."),
+    "logctl_consumergroup_lag_seconds": (_GROUP_PARTITION, "Age in seconds of the oldest unread record; 0 if no lag."),
     "logctl_consumergroup_max_lag_seconds": (_GROUP, "Age of the group's oldest unread record in any partition."),
     "logctl_consumergroup_partitions_without_timestamp": (
         _GROUP_TOPIC,
@@ -42,8 +42,8 @@ EXPORTED: Final[dict[str, tuple[tuple[str, ...], str]]] = {
     ),
     "logctl_topic_partition_size_bytes": (_PARTITION, "Size of the partition's local log on its leader."),
     "logctl_topic_size_bytes": (_TOPIC, "Size of the topic's local logs, counting only the leader replicas."),
-    "logctl_topic_all_replicas_size_bytes": (_TOPIC, "Size of the topic's local logs, counting all replicas."),
-    "logctl_log_dir_total_bytes": (_LOG_DIR, "Size of the volume of the log directory."),
+    "logctl_topic_all_replicas_size_bytes": (_TOPIC, "Bytes in the topic's local logs, counting all replicas."),
+    "logctl_log_dir_total_bytes": (_LOG_DIR, "Total size in bytes of the disk volume that holds the log directory."),
     "logctl_log_dir_usable_bytes": (_LOG_DIR, "Free space on the volume of the log directory."),
     "logctl_health_verdict": (
         ("verdict",),

@@ -177,7 +177,7 @@ def checked_metadata(
         raise Declined(
             f"context {context.name} expects cluster {context.cluster_id}, but is connected to cluster "
             f"{metadata.cluster_id}",
-            "check the bootstrap address and the context",
+            "check the bootstrap address, and the cluster id that the context expects",
         )
     return metadata
 

@@ -50,12 +50,12 @@ def name_filter(noun: str, include: Iterable[str] = (), exclude: Iterable[str] =
 
 
 def _pattern(option: str, text: str) -> re.Pattern[str]:
-    hint = "give a regular expression such as '^orders-.*', or leave out the option"
+    hint = f"give {option} a regular expression such as '^orders-.*', or leave out {option}"
     if not text:
         raise UsageError(f"{option} is empty, and would match every name", hint)
     if re.search(r"\[:\^?[a-z]+:\]", text):
         message = f"{option} {text!r}: POSIX character classes such as [:alpha:] are not supported"
-        raise UsageError(message, r"write a range such as [a-z], or \d")
+        raise UsageError(message, r"in the regular expression, write a range such as [a-z], or \d for a digit")
     try:
         return re.compile(text)
     except (re.error, OverflowError, RecursionError) as error:

@@ -35,7 +35,7 @@ class PendingRead(Generic[T]):
             self._error = error
         except Exception as error:  # one part of a reading must not end the others
             sentence = f"unexpected internal error: {type(error).__name__}: {error}"
-            self._error = OperationFailed(sentence, "report this message as a bug")
+            self._error = OperationFailed(sentence, "report this internal error as a bug in logctl")
 
     def result(self) -> T:
         """Raises the error of the work, or DeadlineExceeded."""

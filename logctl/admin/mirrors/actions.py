@@ -91,7 +91,8 @@ def _unstopped_control(target: Cluster, name: str, deadline: Deadline) -> Mirror
 
 
 def _overtaken(name: str) -> StalePlan:
-    return StalePlan(f"another command has failed over mirror {name}", f"see `logctl mirror status {name}`")
+    hint = f"run `logctl mirror status {name}` to see the mirror's state"
+    return StalePlan(f"another command has failed over mirror {name}", hint)
 
 
 def _refuse_stale(control: MirrorControl, digest: str) -> None:
@@ -185,7 +186,9 @@ def _report(
     found: Sequence[GroupTranslation], offsets: Mapping[TopicPartition, int], mirror: FoundMirror, is_source_lost: bool
 ) -> tuple[str, dict[str, Any]]:
     """The sentence for the operator, and the state for programs."""
-    sentence = f"moved the offsets of group {found[0].group} to the target in {counted(len(offsets), 'partition')}"
+    sentence = (
+        f"moved the offsets of group {found[0].group} to the target cluster in {counted(len(offsets), 'partition')}"
+    )
     state: dict[str, Any] = {"offsets": {partition_label(one): offset for one, offset in sorted(offsets.items())}}
     if not is_source_lost:
         return sentence, state
@@ -201,12 +204,16 @@ def _complete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     patience, backoff = deadline.at_most(min(_PROPAGATION_S, deadline.left_s / 2)), Backoff()
     while held_back_plans(cluster, definition, deadline):
         if patience.expired:
-            message = f"the target still lacks topic settings or ACLs that mirror {name} deferred until failover"
+            message = (
+                f"the target cluster still lacks topic settings or ACLs that mirror {name} deferred until failover"
+            )
             raise OperationFailed(message, _REPEAT)
         backoff.pause(patience)
     write_stage(cluster, name, FailoverStage.COMPLETE, control.phase, deadline)
     outcomes = ExplainedOutcomes([failover_resource(name)])
-    outcomes.sentences[failover_resource(name)] = f"mirror {name} has failed over: start the clients on the target"
+    outcomes.sentences[failover_resource(name)] = (
+        f"mirror {name} has failed over: start the clients on the target cluster"
+    )
     return outcomes
 
 

@@ -111,23 +111,24 @@ class CatchUp:
         }
         pending, hint = self._check_copies(positions, logs.bounds, deadline), FOLLOW_HINT
         if not pending and (behind := first_with_records(self._source, spans, deadline)):
-            pending = f"partition {partition_label(behind)} has records that are not copied to the target"
-            hint = "see `logctl mirror status`"
+            pending = f"partition {partition_label(behind)} has records that are not copied to the target cluster"
+            hint = "run `logctl mirror status` to see the mirror's lag"
         deleted = sorted(logs.deleted)
-        warnings = [f"topic {one} was deleted on the source; its copy may be incomplete" for one in deleted]
+        warnings = [f"topic {one} was deleted on the source cluster; its copy may be incomplete" for one in deleted]
         has_records = not pending
         if has_records and not is_fenced and mirror.definition.copies_schemas:
             pending = self._check_schemas({topic for topic, _ in logs.bounds}, deadline)
         pending = pending or not_followed(self._source, self._target, mirror.definition, control, deadline)
         if pending and not is_running:
             reason = pending if is_fenced else f"{pending}, and no instance of the mirror runs"
-            raise self.refusal(reason, "start `logctl mirror run`" + ("" if has_records else f"; {_WITHOUT_SOURCE}"))
+            hint = "start the mirror with `logctl mirror run`" + ("" if has_records else f"; {_WITHOUT_SOURCE}")
+            raise self.refusal(reason, hint)
         if unstable := next((one for one, bounds in logs.bounds.items() if bounds.stable < bounds.end), None):
-            pending = f"a transaction is open in partition {partition_label(unstable)} on the source"
-            hint = "end the transaction; `logctl txn producers --open` on the source shows its producer"
+            pending = f"a transaction is open in partition {partition_label(unstable)} on the source cluster"
+            hint = "end the open transaction; `logctl txn producers --open` on the source cluster shows its producer"
         elif not pending and (groups := groups_in_transactions(self._source, mirror.definition, logs.bounds, deadline)):
-            pending = f"an open transaction on the source has pending offsets of {named_groups(groups)}"
-            hint = "end the transaction; `logctl txn list` on the source shows it"
+            pending = f"an open transaction on the source cluster has pending offsets of {named_groups(groups)}"
+            hint = "end the open transaction; `logctl txn list` on the source cluster shows it"
         lag = sum(end - start for start, end in spans.values())
         return CatchUpState(pending, hint, lag, len(logs.bounds) - len(spans), len(logs.bounds), warnings)
 
@@ -169,8 +170,8 @@ class CatchUp:
         }
         if grown := first_with_records(self._source, spans, deadline):
             raise self.refusal(
-                f"partition {partition_label(grown)} still receives records on the source",
-                "stop the source's producers first",
+                f"partition {partition_label(grown)} still receives records on the source cluster",
+                "stop the producers on the source cluster before the failover",
             )
 
     def _check_schemas(self, topics: set[str], deadline: Deadline) -> str:
@@ -202,7 +203,7 @@ class CatchUp:
             if position is not None and position.target_offset:
                 if copy is None or copy.topic_id != position.target_topic_id or copy.end < position.target_offset:
                     hint = "start `logctl mirror run`; `logctl mirror status` then shows how to recover"
-                    raise self.refusal(f"the target has lost records that were copied to partition {label}", hint)
+                    raise self.refusal(f"the target cluster has lost records copied to partition {label}", hint)
             elif copy is None:
-                pending = pending or f"partition {label} does not exist on the target"
+                pending = pending or f"partition {label} does not exist on the target cluster"
         return pending

@@ -40,9 +40,9 @@ class DryRunTopic(TypedDict):
     records: Annotated[
         int | None, "upper bound of the records to copy; includes transaction markers, aborted and compacted records"
     ]
-    size_bytes: Annotated[int | None, "bytes to copy, estimated from the size of the source's logs"]
-    settings: Annotated[dict[str, str], "topic settings that would be set on the target now"]
-    held_back: Annotated[dict[str, str], "topic settings that would be set on the target only at failover"]
+    size_bytes: Annotated[int | None, "bytes to copy, estimated from the size of the logs on the source cluster"]
+    settings: Annotated[dict[str, str], "topic settings that would be set on the target cluster now"]
+    held_back: Annotated[dict[str, str], "topic settings that would be set on the target cluster only at failover"]
     left_out: Annotated[dict[str, str], "the source topic's settings that would not be copied, with the reasons"]
     reason: Annotated[str | None, "why the mirror would stop copying the topic, or skip it"]
 
@@ -50,20 +50,22 @@ class DryRunTopic(TypedDict):
 class DryRunAcls(TypedDict):
     add: list[str]
     delete: list[str]
-    held_back: Annotated[list[str], "ACLs that would be added on the target only at failover"]
-    other_resources: Annotated[int, "number of source ACLs that are not copied: they concern no topic or group"]
+    held_back: Annotated[list[str], "ACLs that would be added on the target cluster only at failover"]
+    other_resources: Annotated[int, "number of the source cluster's ACLs not copied: they concern no topic or group"]
 
 
 class DryRunSchemas(TypedDict):
     subjects: int
-    add: Annotated[list[str], "the schema versions that would be added on the target, as SUBJECT:VERSION"]
+    add: Annotated[list[str], "the schema versions that would be added to the target registry, as SUBJECT:VERSION"]
 
 
 class DryRunFacts(TypedDict):
     mirror: str
     reverses: Annotated[str | None, "the failed-over mirror whose topics this mirror would copy back"]
     groups: Annotated[list[str], "the groups with committed offsets in the selected topics"]
-    active_groups: Annotated[list[str], "groups whose offsets would not be copied: they have members on the target"]
+    active_groups: Annotated[
+        list[str], "groups whose offsets would not be copied: they have members on the target cluster"
+    ]
     acls: DryRunAcls | None
     schemas: DryRunSchemas | None
 
@@ -107,9 +109,12 @@ def dry_run(source: Cluster, target: Cluster, definition: MirrorDefinition, dead
     _add_amounts(source, plan, positions, rows, failures, deadline)
     for topic in plan.topics.values():
         if topic.has_other_records:
-            problem = f"topic {topic.target} on the target has records that the mirror did not write"
+            problem = f"topic {topic.target} on the target cluster has records that the mirror did not write"
             rows[topic.source]["reason"] = problem
-            hint = "copying would stop until `logctl mirror resume`; delete the topic on the target, or use --prefix"
+            hint = (
+                "the mirror would not copy the topic until you run `logctl mirror resume`; "
+                f"delete topic {topic.target} on the target cluster, or use --prefix"
+            )
             failures[f"topic {topic.source}"] = OperationFailed(problem, hint)
     deadline.renew()
     groups, active = _groups(source, target, plan, failures, deadline)
@@ -245,7 +250,7 @@ def dry_run_lines(view: View) -> Iterator[str]:
     yield f"groups: {listed(facts['groups'], _SHOWN) or 'none'}"
     if facts["active_groups"]:
         active = listed(facts["active_groups"], _SHOWN)
-        yield f"groups whose offsets are not copied, because they have members on the target: {active}"
+        yield f"groups whose offsets are not copied, because they have members on the target cluster: {active}"
     if acls := facts["acls"]:
         for label, key in (("add ACL", "add"), ("delete ACL", "delete"), ("add ACL at failover", "held_back")):
             yield from (f"{label}: {text}" for text in acls[key])

@@ -50,7 +50,8 @@ class FailOverMirror(NamedTuple):
     def check(self) -> None:
         for option, value in (("--from", self.source), ("--quiet-period", self.quiet_period)):
             if value is not None and self.is_source_lost:
-                raise UsageError(f"{option} cannot be combined with --source-lost", "leave out one of these options")
+                hint = f"leave out {option} or --source-lost"
+                raise UsageError(f"{option} cannot be combined with --source-lost", hint)
         if self.quiet_period is not None:
             parse_duration_s(self.quiet_period)
 
@@ -103,7 +104,7 @@ def source_for_failover(
     except (DeadlineExceeded, Unreachable) as error:
         raise Unreachable(
             f"cannot reach the source of mirror {definition.name}: {error.message}",
-            "name the source with --from; if the source is lost, fail over with --source-lost",
+            "name the source cluster with --from; if that cluster is lost, fail over with --source-lost",
         ) from error
 
 
@@ -115,8 +116,9 @@ def refuse_groups(name: str, groups: GroupsPlan, *, is_copied: bool = True) -> N
     if active := sorted({one.group for one in groups.translations if one.is_active_on_source}):
         subject = f"group {active[0]} has" if len(active) == 1 else f"groups {listed(active, 10)} have"
         raise FailoverRefused(
-            f"cannot fail over mirror {name}: {subject} members on the source",
-            "stop these consumers first, or leave their groups out with `logctl mirror run --exclude-group`",
+            f"cannot fail over mirror {name}: {subject} members on the source cluster",
+            "stop the consumers on the source cluster first, "
+            "or exclude their groups with `logctl mirror run --exclude-group`",
         )
     for _, problem, advice in unmoved_groups(groups.translations, is_copied=is_copied):
         raise FailoverRefused(f"cannot fail over mirror {name}: {problem}", advice)
@@ -145,7 +147,7 @@ def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
     warnings = reported_losses(session, mirror)
     running = running_statuses(mirror.control)
     if running and not any(status.away for status in running):
-        warnings.append("the mirror still reaches the source; a failover without --source-lost loses nothing")
+        warnings.append("the mirror still reaches the source cluster; a failover without --source-lost loses nothing")
     return warnings
 
 
@@ -162,7 +164,7 @@ def _groups_plan(mirror: FoundMirror, groups: GroupsPlan, arguments: Mapping[str
     warnings = tuple(sentence for group, found in pending.items() for sentence in group_exceptions(group, found))
     step = Step(
         "mirror.move_groups",
-        f"commit the translated offsets of {counted(len(moved), 'group')} on the target",
+        f"commit the translated offsets of {counted(len(moved), 'group')} on the target cluster",
         {**arguments, "groups": list(moved), "diff": lines, "warned": list(warnings)},
         about=resources or (failover_resource(mirror.name),),
     )

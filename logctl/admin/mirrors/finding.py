@@ -59,7 +59,7 @@ def mirror_name(session: Session, name: str | None) -> str:
     if not names:
         raise OperationFailed(
             "no mirror copies to this cluster" if name is None else f"mirror {name} does not exist on this cluster",
-            "a mirror's state is on its target cluster: name the target with --to",
+            "a mirror stores its state on its target cluster: name that cluster with --to",
         )
     if name is None and len(names) > 1:
         raise UsageError(f"several mirrors copy to this cluster: {listed(names, 10)}", "name one mirror")
@@ -91,7 +91,7 @@ def open_source(
         try:
             _check_cluster_id(opened.cluster, definition, source, deadline)
         except OtherSourceCluster as error:
-            error.hint = "name the source with --from; this command cannot work without the source"
+            error.hint = "name the mirror's source cluster with --from; this command cannot work without that cluster"
             raise
         yield opened._replace(deadline=session.deadline)
 
@@ -125,7 +125,7 @@ def reachable_source(session: Session, mirror: FoundMirror, source: str | None) 
     except (AccessDenied, UsageError) as error:
         if source is not None:
             raise
-        reason = f"{error.message}; name a context for the source with --from"
+        reason = f"{error.message}; name a context for the source cluster with --from"
     except (DeadlineExceeded, Unreachable) as error:
         reason = error.message
     session.front_end.warn(f"the offsets and lag of mirror {mirror.name} come from its last status report: {reason}")
@@ -143,7 +143,7 @@ def _source_session(
         if source:
             raise
         message = f"cannot open the source of mirror {definition.name}: {error.message}"
-        raise UsageError(message, "name the source with --from") from None
+        raise UsageError(message, "name the mirror's source cluster with --from") from None
     with session_with(found, target, timeout_s, front_end) as opened:
         yield opened
 
@@ -154,6 +154,6 @@ def _check_cluster_id(cluster: Cluster, definition: MirrorDefinition, source: st
         raise OtherSourceCluster(
             f"{source or definition.source} is cluster {cluster_id}, but the source of mirror {definition.name} is "
             f"cluster {definition.source_cluster_id}",
-            "name the source with --from; if the source no longer exists, use --source-lost",
+            "name the mirror's source cluster with --from; if that cluster no longer exists, use --source-lost",
         )
     cluster.client.expected_cluster = ExpectedCluster("source", cluster_id)

@@ -38,13 +38,13 @@ def mirror_groups(
     is_source_lost: bool = False,
 ) -> View:
     if source is not None and is_source_lost:
-        raise UsageError("--from cannot be combined with --source-lost", "leave out one of these options")
+        raise UsageError("--from cannot be combined with --source-lost", "leave out --from or --source-lost")
     mirror = find_mirror(session, name)
     cluster = None if is_source_lost else reachable_source(session, mirror, source)
     plan = plan_groups(cluster, session.cluster, mirror.definition, session.deadline)
     chosen = [one for one in plan.translations if not patterns or one.group in patterns or matches(one.group, patterns)]
     if patterns and not chosen and not plan.failures:
-        hint = "a group is listed once it has committed an offset in a mirrored topic on the source"
+        hint = "a mirror lists a group once the group has committed an offset in a mirrored topic on the source cluster"
         raise OperationFailed(f"no group of mirror {mirror.name} matches {listed(patterns)}", hint)
     view = MIRROR_GROUPS.view([_listed(mirror.name, one) for one in chosen], plan.failures)
     return view._replace(empty="no group has offsets in the mirrored topics")
@@ -104,13 +104,15 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
 
     not_copied = f"the offsets of group {group} are not copied"
     if any(one.verdict is GroupVerdict.ACTIVE_ON_TARGET for one in translations):
-        return [f"{not_copied}: the group has members on the target"]
+        return [f"{not_copied}: the group has members on the target cluster"]
     foreign = labels(one for one in translations if one.verdict is GroupVerdict.FOREIGN_OFFSET)
     missing = labels(one for one in translations if one.verdict is GroupVerdict.NOT_TRANSLATED)
     early = labels(one for one in translations if one.outcome is GroupVerdict.INEXACT)
     is_active = any(one.is_active_on_source for one in translations)
     sentences = [
-        f"group {group} has members on the source, so it may read records on both clusters" if is_active else "",
+        f"group {group} has members on the source cluster, so it may read records on both clusters"
+        if is_active
+        else "",
         foreign and f"{not_copied} for {foreign}: the target has committed offsets that the mirror did not write",
         missing and f"{not_copied} for {missing}: they cannot be translated to target offsets",
         early and f"group {group} may repeat or miss records in {early}: its offsets are too old to translate exactly",
@@ -129,7 +131,7 @@ class GroupLoss(NamedTuple):
 
     def sentence(self) -> str:
         age = duration_text(max(0, now_ms() - self.read_ms))
-        parts = [f"the group's offsets were last read from the source {age} ago"]
+        parts = [f"the group's offsets were last read from the source cluster {age} ago"]
         again = f"the group may consume up to {counted(self.read_again, 'record')} again"
         parts.append(again if self.read_again else "the group consumes no record twice")
         if self.not_copied is None or self.never_read is None:

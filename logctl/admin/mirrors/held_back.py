@@ -90,7 +90,8 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
     warnings = []
     if denied := sorted(filter(denies_writes, failover_acls(control))):
         warnings.append(
-            f"the target gets these ACLs of the source, which keep producers from writing: {_named(denied)}; "
+            "the target cluster gets these ACLs of the source cluster, which keep producers from writing: "
+            f"{_named(denied)}; "
             "if an ACL only served to stop writes to the source, remove it on the target with `logctl acl revoke` "
             "after the failover"
         )
@@ -105,7 +106,7 @@ def acl_warnings(source: Cluster | None, target: Cluster, mirror: FoundMirror, d
         topics = plan_topics(source, target, definition, deadline, control)
         if surplus := surplus_acls(source, target, topics, control, deadline):
             warnings.append(
-                f"the target grants rights that the source does not: {_named(surplus)}; "
+                f"the target cluster's ACLs grant rights that the source cluster's do not: {_named(surplus)}; "
                 "if a right was revoked since the last failover, remove it on the target with `logctl acl revoke`"
             )
     return warnings

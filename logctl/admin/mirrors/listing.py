@@ -32,7 +32,9 @@ class ListedMirror(TypedDict):
     reported_ms: Annotated[int | None, "when an instance of the mirror last reported its status"]
     failed_over_ms: int | None
     reverses: Annotated[str | None, "the failed-over mirror whose topics this mirror copies back"]
-    problems: Annotated[list[str], "the mirror's problems with unreachable clusters, topics, groups, ACLs and schemas"]
+    problems: Annotated[
+        list[str], "the mirror's problems with reaching a cluster, or with copying topics, groups, ACLs and schemas"
+    ]
 
 
 class ListedMirrorTopic(TypedDict):
@@ -47,7 +49,8 @@ class ListedMirrorTopic(TypedDict):
     ]
     state: Annotated[
         str,
-        "the copy's state: current, behind, stopped, waiting, unassigned (no instance runs), failed-over or unknown",
+        "the mirroring state of the topic or partition: current, behind, stopped, waiting, unassigned (no instance "
+        "of the mirror runs), failed-over or unknown",
     ]
     source_offset: Annotated[int | None, "the next source offset to copy; null in the row of a whole topic"]
     source_end: Annotated[int | None, "the source partition's end offset; null in the row of a whole topic"]
@@ -61,7 +64,7 @@ class ListedMirrorTopic(TypedDict):
     is_exact: Annotated[
         bool, "false if the count of uncopied records is an upper limit, or from the mirror's last status report"
     ]
-    behind_ms: Annotated[int | None, "age of the oldest source record not yet copied to the target"]
+    behind_ms: Annotated[int | None, "age of the oldest source record not yet copied to the target cluster"]
     age_ms: Annotated[int | None, "time since the source's end offsets were read to compute the lag; 0: just now"]
     skipped: Annotated[int, "number of source offsets that `mirror resume` skipped without copying"]
     cause: Annotated[str | None, "why copying a partition has stopped, as a code such as records_expired"]
@@ -75,15 +78,17 @@ class ListedMirrorGroup(TypedDict):
     topic: Annotated[str, "the topic's name on the source cluster"]
     target_topic: str
     partition: int
-    source_offset: Annotated[int, "the group's committed offset on the source"]
+    source_offset: Annotated[int, "the group's committed offset on the source cluster"]
     read_ms: Annotated[int | None, "when the group's committed offset was read from the source cluster"]
-    translated_offset: Annotated[int | None, "the target offset that corresponds to the group's offset on the source"]
+    translated_offset: Annotated[
+        int | None, "the target offset that corresponds to the group's offset on the source cluster"
+    ]
     accuracy: Annotated[
         str | None,
-        "accuracy of translating the group's source offset to the target: exact, ahead (the offset is beyond the "
-        "copied records) or before_map (the offset is too old to translate exactly)",
+        "accuracy of translating the group's source offset to the target cluster: exact, ahead (the offset is beyond "
+        "the copied records) or before_map (the offset is too old to translate exactly)",
     ]
-    target_offset: Annotated[int | None, "the group's committed offset on the target"]
+    target_offset: Annotated[int | None, "the group's committed offset on the target cluster"]
     source_state: str | None
     target_state: str | None
     verdict: Annotated[
@@ -103,7 +108,7 @@ class TranslatedOffset(TypedDict):
     target_topic: str
     target_offset: Annotated[int | None, "the target offset of the first copied record at or after the source offset"]
     is_exact: bool
-    problem: Annotated[str | None, "why the source offset has no exact equivalent on the target"]
+    problem: Annotated[str | None, "why the source offset has no exact equivalent on the target cluster"]
 
 
 def behind_text(item: Mapping[str, Any]) -> str:

@@ -122,12 +122,12 @@ def read_lost_copies(
         if name in failures:
             continue
         if (copy := copies.get((name, number))) is None:
-            problem = f"topic {name} was deleted on the target after records were copied"
+            problem = f"topic {name} was deleted on the target cluster after the mirror had copied records to it"
         elif copy.topic_id != position.target_topic_id:
-            problem = f"topic {name} was deleted and created again on the target after records were copied"
+            problem = f"topic {name} was deleted and created again on the target cluster after records were copied"
         elif copy.end < position.target_offset:
             cause = StopCause.TARGET_TRUNCATED
-            problem = f"the target has lost records that were copied to {partition_label((name, number))}"
+            problem = f"the target cluster has lost records that were copied to {partition_label((name, number))}"
         else:
             continue
         stops[topic, number] = PartitionStop(cause, problem, _resume_advice(topic))
@@ -135,7 +135,7 @@ def read_lost_copies(
 
 
 def _resume_advice(topic: str) -> str:
-    return f"start `logctl mirror run`, and then continue copying with `logctl mirror resume {topic}`"
+    return f"start the mirror with `logctl mirror run`, and then continue copying with `logctl mirror resume {topic}`"
 
 
 def source_fault(partition: TopicPartition, position: CopyPosition | None, bounds: LogBounds) -> PartitionStop | None:
@@ -144,13 +144,19 @@ def source_fault(partition: TopicPartition, position: CopyPosition | None, bound
         return None
     label, offset = partition_label(partition), position.source_offset
     if position.source_topic_id != bounds.topic_id:
-        cause, problem = StopCause.SOURCE_RECREATED, f"topic {partition[0]} was deleted and created again on the source"
+        cause = StopCause.SOURCE_RECREATED
+        problem = f"topic {partition[0]} was deleted and created again on the source cluster"
     elif offset > bounds.end:
         cause = StopCause.SOURCE_TRUNCATED
-        problem = f"partition {label} ends at offset {bounds.end} on the source, but was copied up to offset {offset}"
+        problem = (
+            f"partition {label} ends at offset {bounds.end} on the source cluster, but was copied up to offset {offset}"
+        )
     elif offset < bounds.first:
         cause = StopCause.RECORDS_EXPIRED
-        problem = f"the source deleted offsets {offset} to {bounds.first - 1} of {label} before they were copied"
+        problem = (
+            f"the source cluster deleted offsets {offset} to {bounds.first - 1} of partition {label} before they "
+            "were copied"
+        )
     else:
         return None
     return PartitionStop(cause, problem, _resume_advice(partition[0]))

@@ -28,9 +28,9 @@ from logctl.mirror.topic_records import stored_topics
 _EFFECTS: Final = {
     StopCause.TOMBSTONES_EXPIRED: "the target topic may keep record keys that were deleted on the source",
     StopCause.SOURCE_RECREATED: (
-        "the target keeps the deleted source topic's records, followed by the new topic's records"
+        "the target topic keeps the deleted source topic's records, followed by the new topic's records"
     ),
-    StopCause.SOURCE_TRUNCATED: "the target topic keeps the records that the source has lost",
+    StopCause.SOURCE_TRUNCATED: "the target topic keeps the records that the source topic has lost",
     StopCause.TARGET_RECREATED: "records that existed only in the deleted target topic are lost",
     StopCause.FOREIGN_RECORDS: "records that the mirror did not write stay in the target topic",
 }
@@ -82,18 +82,20 @@ class ResumeMirror(NamedTuple):
                 if stop.resumed is None:
                     notes.append(f"copying {partition_label(partition)} stays stopped: {stop.problem}")
                 elif is_accepted(control, partition, stop):
-                    notes.append(f"copying {partition_label(partition)} has been resumed already")
+                    notes.append(f"mirroring of partition {partition_label(partition)} has been resumed already")
                 else:
                     stops[partition] = stop
             if not found:
-                notes.append(f"copying has not stopped for any {'named ' if numbers else ''}partition of topic {topic}")
+                notes.append(
+                    f"the mirror has not stopped copying any {'named ' if numbers else ''}partition of topic {topic}"
+                )
         return stops, tuple(notes)
 
 
 def _named_partitions(
     name: str, topic: str, numbers: tuple[int, ...] | None, known: set[TopicPartition]
 ) -> list[TopicPartition]:
-    hint = "`logctl mirror status --partitions` lists the partitions, by their names on the source"
+    hint = "`logctl mirror status --partitions` lists the mirrored partitions by their names on the source cluster"
     partitions = sorted(partition for partition in known if partition[0] == topic)
     if not partitions:
         message = or_near(f"mirror {name} does not copy topic {topic}", [topic], {other for other, _ in known})
@@ -130,7 +132,7 @@ def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, Partiti
     stored, lines = stored_topics(control), []
     for topic, topic_id in new_ids.items():
         recreated = stored[topic].recreated if topic in stored else None
-        line = f"{topic}: once all partitions are resumed, the target gets the recreated source topic's settings"
+        line = f"{topic}: once all partitions are resumed, the target topic gets the recreated source topic's settings"
         if recreated is None or recreated.topic_id != topic_id:
             line += "; the mirror has not read these settings yet, and they may delete the old topic's copied records"
         elif recreated.deleting:
@@ -164,7 +166,7 @@ def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
             outcomes[resource] = OperationFailed(f"copying {label} has stopped again: {stop.problem}", stop.advice)
         elif is_running:
             message = f"partition {label} is resumed, but the mirror has not continued copying {deadline.limit}"
-            outcomes[resource] = DeadlineExceeded(message, "check with `logctl mirror status`")
+            outcomes[resource] = DeadlineExceeded(message, "check the mirror's progress with `logctl mirror status`")
         else:
             outcomes.sentences[resource] = f"resumed {label}; copying continues with the next `logctl mirror run`"
     return outcomes

@@ -61,7 +61,7 @@ def mirror_registries(
             raise UsageError(f"--schemas needs the schema registry of the {side}: {error.message}", hint) from None
     if shared := set(registries[0].service.urls) & set(registries[1].service.urls):
         raise UsageError(
-            f"source and target have the same schema registry, {min(shared)}",
+            f"the source and target clusters have the same schema registry, {min(shared)}",
             "a shared registry needs no copy: run the mirror without --schemas, or give each context its own registry",
         )
     return registries[0], registries[1]

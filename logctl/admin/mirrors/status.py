@@ -287,7 +287,7 @@ def mirror_status(
     is_source_lost: bool = False,
 ) -> View:
     if source is not None and is_source_lost:
-        raise UsageError("--from cannot be combined with --source-lost", "leave out one of these options")
+        raise UsageError("--from cannot be combined with --source-lost", "leave out --from or --source-lost")
     is_one = name is not None or source is not None
     names = [mirror_name(session, name)] if is_one else names_of_mirrors(session.cluster, session.deadline)
     items: list[ListedMirrorTopic] = []
@@ -316,7 +316,8 @@ def mirror_status(
         for line in _notes(figures, rows):
             session.front_end.note(line)
     if patterns and not items and not errors:
-        raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", "use the source's topic names")
+        hint = "use the names that the topics have on the source cluster"
+        raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", hint)
     view = MIRROR_STATUS.view(items, errors)
     empty = "no topic is mirrored" if names else "no mirror copies to this cluster; name a mirror's target with --to"
     has_failed |= any(item["stopped"] for item in items)
@@ -356,11 +357,11 @@ def reported_losses(session: Session, mirror: FoundMirror) -> list[str]:
 
 def _loss(total: ListedMirrorTopic, is_failed_over: bool) -> str:
     if total["behind"] is None:
-        return "the number of records that are not copied is unknown"
+        return "the number of records that the mirror has not copied is unknown"
     records = f"{'at most ' if total['behind'] and not total['is_exact'] else ''}{counted(total['behind'], 'record')}"
     if not total["is_exact"] and total["age_ms"]:
         age = duration_text(total["age_ms"])
         return f"not copied at the mirror's last status report, {age} ago: {records}; newer records are not counted"
     if is_failed_over:
-        return f"only on the source: {records}"
-    return f"a failover without the source would lose {records} now"
+        return f"not copied, and only on the source cluster: {records}"
+    return f"a failover without the source cluster would lose {records} now"

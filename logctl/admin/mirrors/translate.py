@@ -54,7 +54,7 @@ def _translated(
         problem = f"the record at this offset is not copied yet: the mirror has only reached source offset {reached}"
     elif translation.accuracy is Accuracy.BEFORE_MAP and mirror.definition.reverses:
         earlier = mirror.definition.reverses
-        problem = f"the offset is before this mirror's start offset, which is where mirror {earlier} ended"
+        problem = f"the source offset is before this mirror's start offset, which is where mirror {earlier} ended"
     elif translation.accuracy is Accuracy.BEFORE_MAP:
         problem = (
             "the source offset is too old to translate exactly; a consumer that starts at the target offset shown may "

@@ -56,7 +56,7 @@ def _partitions(source: Session, mirror: FoundMirror, maps: CopyMaps, patterns: 
         if not any(matches(topic, [pattern]) for topic in topics):
             raise OperationFailed(
                 f"mirror {mirror.name} has no topic that matches {pattern!r}",
-                f"list its topics with `logctl mirror status {mirror.name}`",
+                f"list the mirror's topics with `logctl mirror status {mirror.name}`",
             )
     return sorted(partition for partition in found if not patterns or matches(partition[0], patterns))
 
@@ -81,7 +81,8 @@ class _HeldTopic(NamedTuple):
         """Raises OperationFailed unless the partition is the one that the offset map describes."""
         if _NO_TOPIC_ID not in (copied_id, self.topic_id) and copied_id != self.topic_id:
             raise OperationFailed(
-                f"topic {self.name} was deleted and created again on the {self.side}", "see `logctl mirror status`"
+                f"topic {self.name} was deleted and created again on the {self.side}",
+                "run `logctl mirror status` to see the state of the mirrored topics",
             )
         if (self.name, number) not in self.held:
             raise OperationFailed(f"topic {self.name} has no partition {number} on the {self.side}")
@@ -90,7 +91,8 @@ class _HeldTopic(NamedTuple):
 def _held_topic(side: str, cluster: Cluster, name: str, deadline: Deadline) -> _HeldTopic:
     [found] = cluster.refresh(deadline, (name,)).topics
     if found.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
-        raise OperationFailed(f"topic {name} does not exist on the {side}", "see `logctl mirror status`")
+        hint = "run `logctl mirror status` to see the state of the mirrored topics"
+        raise OperationFailed(f"topic {name} does not exist on the {side} cluster", hint)
     if found.error_code:
         raise refusal(f"topic {name} on the {side}", found.error_code)
     held = ranges(cluster, [(name, number) for number in range(len(found.partitions))], True, deadline)
@@ -149,13 +151,13 @@ class _MirrorVerifier:
         if copy is None:
             row = self._row(partition, ComparisonCounts(), end - first)
             if end > first and row["verdict"] == "equal":
-                row["verdict"], row["problem"] = "incomplete", "no record has been copied to the target"
+                row["verdict"], row["problem"] = "incomplete", "the mirror has copied no record to the target cluster"
             return row
         target.check(number, copy.position.target_topic_id)
 
         def report(offset: int) -> None:
             if self._session.deadline.cancelled:
-                raise Cancelled("the verification was stopped")
+                raise Cancelled("the verification of the mirrored records was stopped")
             share = min(1.0, max(0, offset - first) / max(1, copy.span.source_end - first))
             self._show(f"partition {self._begun:,} of {self._partitions:,}: {source.name}-{number}, {share:.0%}")
 

@@ -18,13 +18,15 @@ _NEARBY_RECORDS: Final = 10_000
 _FIELDS: Final = ("key", "value", "headers", "timestamp")
 _SENTENCES: Final[dict[DifferenceKind, str]] = {
     "missing": "the record at source offset {source} is missing on the target",
-    "extra": "the record at target offset {target} is not on the source",
+    "extra": "the record at target offset {target} is not in the source topic",
     "doubled": "the record at target offset {target} repeats the record at target offset {other}",
     "changed": "the record at source offset {source} and its copy at target offset {target} differ in {fields}",
     "reordered": "the record at source offset {source} was copied out of order, to target offset {other}",
     "offset_map": "the mirror's offset translation is wrong at source offset {source} and target offset {target}",
-    "key_missing": "the target lacks the newest record of a key (source offset {source}, target offset {target})",
-    "key_extra": "a record key remains only on the target (source offset {source}, target offset {target})",
+    "key_missing": (
+        "the target topic lacks the newest record of a key (source offset {source}, target offset {target})"
+    ),
+    "key_extra": "a record key remains only in the target topic (source offset {source}, target offset {target})",
 }
 
 

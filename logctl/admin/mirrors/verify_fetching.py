@@ -54,7 +54,7 @@ class FetchedLog:
             if deadline.expired:
                 raise DeadlineExceeded(
                     f"{self.place} cannot be read from offset {self.held.end} on: a transaction is still open",
-                    "find the transaction with `logctl txn producers --open`, and repeat the command when it has ended",
+                    "find the open transaction with `logctl txn producers --open`; after it ends, repeat the command",
                 )
             backoff.pause(deadline)
         return end

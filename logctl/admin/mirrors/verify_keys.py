@@ -105,5 +105,5 @@ def _writing() -> Iterator[None]:
     except sqlite3.OperationalError as error:
         raise OperationFailed(
             f"the keys of a compacted partition cannot be written to a temporary file: {error}",
-            "set TMPDIR to a folder with 50 bytes of free space for each key",
+            "set TMPDIR to a folder with 50 bytes of free space for each record key",
         ) from error

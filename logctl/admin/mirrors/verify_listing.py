@@ -45,7 +45,9 @@ class VerifiedCopy(TypedDict):
     ]
     expired: Annotated[int, "number of records that retention has removed on only one of the two clusters"]
     compacted: Annotated[int, "number of records that compaction has removed on only one of the two clusters"]
-    unmapped: Annotated[int, "number of records not compared because the mirror cannot translate offsets that old"]
+    unmapped: Annotated[
+        int, "number of records not compared because their offsets are too old for the mirror to translate"
+    ]
     lag: Annotated[int | None, "number of source offsets not yet copied, and so not compared"]
     skipped: Annotated[int, "number of source offsets that `mirror resume` skipped without copying"]
     first_difference: ListedDifference | None

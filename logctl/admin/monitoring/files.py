@@ -72,7 +72,7 @@ def write_files(folder: Path, texts: Mapping[str, str], interval_s: int, *, over
         manifest = SetupManifest(interval_s, digests)
         replace_file(folder / _MANIFEST, json.dumps(manifest._asdict(), indent=2) + "\n", 0o666)
     except OSError as error:
-        hint = "name a folder that this user may write to"
+        hint = "for the monitoring files, name a folder that you have permission to write to"
         raise OperationFailed(f"cannot write {error.filename or folder}: {error.strerror}", hint) from None
     return lines
 
@@ -83,7 +83,8 @@ def _refuse_pattern(folder: Path) -> None:
         raise UsageError(
             f"the path {folder} contains {found[0]}, so Prometheus would read it as a glob pattern and not find the "
             "rule and target files",
-            "name a folder without *, ?, [ and \\ in its path; a relative path may leave out the parent folders",
+            "name a folder without *, ?, [ and \\ in its path; if only a parent folder has one of these characters, "
+            "give a relative path that leaves out that parent folder",
         )
 
 

@@ -86,7 +86,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
     ),
     "Consumer groups": (
         _graph(
-            "Consumer lag in time", "s",
+            "Consumer lag as record age", "s",
             {"{{consumergroup}}": _top("max by (consumergroup) (logctl_consumergroup_lag_seconds{@exporter})")},
             "The age of the oldest unread record, for the ten groups that are furthest behind.",
         ),
@@ -156,7 +156,7 @@ ROWS: Final[Mapping[str, Sequence[GrafanaPanel]]] = {
         _graph(
             "Services ready", "none",
             {"{{local_service}} {{instance}}": "logctl_service_ready{@service} or up{@service}"},
-            "1 while the service is ready, else 0.",
+            "1 while the logctl service (such as a schema registry) is ready, else 0.",
         ),
         _graph("Mirror lag", "s", {"{{mirror}}": "max by (mirror) (logctl_mirror_lag_seconds{@service})"}),
         _graph("Lag of continuous SQL queries, in offsets", "short", {

@@ -52,11 +52,15 @@ def monitored_cluster(
     local, warnings = _local_targets(folder) if folder else ([], [])
     targets = _distinct([*local, *given])
     if not targets:
-        hint = "start the nodes with `logctl up --metrics-port 9404`, or the exporter with `logctl metrics run`"
+        hint = (
+            "to serve metrics, start the nodes with `logctl up --metrics-port 9404`, "
+            "or start the metrics exporter with `logctl metrics run`"
+        )
         raise UsageError(f"no local node or service that keeps its data in {folder} serves metrics", hint)
     if not any(target.role == "exporter" for target in targets):
         warnings.append(
-            "Prometheus scrapes no exporter, so it gets no consumer lag or health findings; see `logctl metrics run`"
+            "Prometheus scrapes no exporter, so it gets no consumer lag or health findings; "
+            "start an exporter with `logctl metrics run`"
         )
     if name is not None and name in contexts.load().contexts:
         return MonitoredCluster(label, targets), warnings
@@ -79,7 +83,7 @@ def _context_of(folder: Path, label: str, bootstrap: str) -> str:
             return name
     name = "NAME" if label in known else label
     raise UsageError(
-        f"the commands that the alerts suggest need a login to the nodes of {folder}, and no context has that login",
+        f"no context has a login to the nodes of {folder}; the commands suggested in the alerts need such a context",
         f"run `logctl context add {name} -b {bootstrap} --command-config {shlex.quote(str(properties))}`, or name a "
         "context of the cluster with --cluster",
     )

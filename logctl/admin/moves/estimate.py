@@ -90,7 +90,7 @@ class CopyHistory:
         if not _remainder(self._looks[-1]):
             return "all records are copied, but the new replicas have not joined the ISR"
         if self._looks[-1].copied_bytes <= old.copied_bytes:
-            return f"no data was copied for {STUCK_AFTER_S:g} s"
+            return f"no data was copied to the new replicas for {STUCK_AFTER_S:g} s"
         return "records are written faster than they are copied to the new replicas"
 
 

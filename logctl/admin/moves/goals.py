@@ -63,7 +63,8 @@ class MoveGoal(NamedTuple):
         """Raises UsageError."""
         if not self.title:
             raise UsageError(
-                "no reassignment goal was named", "add a goal, for example --balance bytes, --drain 4 or --replace 4=5"
+                "no reassignment goal was named",
+                "add a reassignment goal, for example --balance bytes, --drain 4 or --replace 4=5",
             )
         if not 0 <= self.tolerance_percent <= 100:
             raise UsageError("--tolerance must be a percentage from 0 to 100", "write for example --tolerance 5")

@@ -212,7 +212,7 @@ def _wait(cluster: Cluster, broker: int, wanted: Paths, deadline: Deadline) -> G
         if deadline.expired:
             raise DeadlineExceeded(
                 f"the move between log directories made no progress for {deadline.timeout_s:g} s",
-                "run `logctl logdir describe` to check the replicas",
+                "run `logctl logdir describe` to see which log directory holds each replica",
             )
         try:
             found = describe_log_dirs(cluster, deadline, [broker], by_topic(wanted))

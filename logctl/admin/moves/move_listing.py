@@ -22,7 +22,7 @@ class ListedMove(TypedDict):
     removing: Annotated[list[int], "ids of the brokers whose replica of the partition will be removed"]
     copied_bytes: Annotated[int | None, "bytes copied to the new replicas so far; null: not reported"]
     total_bytes: Annotated[int | None, "total bytes to copy to the new replicas; null: not reported"]
-    bytes_per_second: Annotated[float | None, "the partition's copy rate; null until --watch has measured it"]
+    bytes_per_second: Annotated[float | None, "the partition's copy rate in bytes/s; null until --watch measures it"]
     left_ms: Annotated[int | None, "estimated time left at the current copy rate; null: not known yet"]
     throttle_bytes_per_second: Annotated[
         int | None, "the lowest replication throttle that limits the partition's move; null: not throttled"
@@ -73,7 +73,9 @@ class ListedProgress(TypedDict):
     partitions: int
     arrived: int
     waiting: Annotated[list[str], "partitions whose reassignment has not started yet"]
-    differing: Annotated[list[str], "partitions that have neither their original nor their target replicas"]
+    differing: Annotated[
+        list[str], "partitions whose replicas match neither the original assignment nor the reassignment's target"
+    ]
     copied_bytes: int
     total_bytes: Annotated[int, "total bytes that the reassignment must copy; grows as records are produced"]
     bytes_per_second: float | None

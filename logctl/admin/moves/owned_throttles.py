@@ -178,7 +178,7 @@ def _await_replacement(cluster: Cluster, claim: ThrottleClaim, earlier: Throttle
         if deadline.expired:
             raise OperationFailed(
                 f"broker {min(stale)[0]} still reports the throttle of an earlier reassignment",
-                "check the broker with `logctl cluster health`, then repeat the command",
+                f"check broker {min(stale)[0]} with `logctl cluster health`, then repeat the command",
             )
 
 
@@ -201,7 +201,7 @@ def _restore(cluster: Cluster, claim: ThrottleClaim, deadline: Deadline) -> None
     if claim.is_needed(cluster, deadline):
         raise OperationFailed(
             "the replication throttles cannot be removed while partitions are moving",
-            "run `logctl reassign status` to see the progress",
+            "run `logctl reassign status` to see the reassignment's progress",
         )
     backoff = Backoff()
     # Everything is written, also what seems right: a broker may not show the last change yet.

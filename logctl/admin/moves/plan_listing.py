@@ -21,7 +21,9 @@ class BrokerBeforeAfter(TypedDict):
     leaders_after: int
     bytes_before: int
     bytes_after: int
-    bytes_per_second_before: Annotated[int | None, "the broker's write rate before the moves; null: not measured"]
+    bytes_per_second_before: Annotated[
+        int | None, "the broker's write rate before the reassignment, in bytes per second; null: not measured"
+    ]
     bytes_per_second_after: int | None
 
 

@@ -115,7 +115,7 @@ class RollBack(NamedTuple):
         if not all(target.origin for target in targets):
             raise UsageError(
                 f"{name} does not record the original replicas, which a rollback needs",
-                "give the reassignment's id from `logctl reassign list` instead",
+                "to roll back a reassignment, give its id from `logctl reassign list`",
             )
         back = tuple(TargetReplicas(target.place, target.origin, target.replicas) for target in targets)
         return Reassign(None, self.limits, back, f"roll back {name}")

@@ -109,7 +109,7 @@ def _under_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[_Fin
         lambda name, one: len(one.isr) < _must_have(view, name, one),
         Severity.CRITICAL,
         "with fewer replicas in sync than min.insync.replicas (writes with acks=all fail)",
-        "start the brokers of the missing replicas",
+        "start the brokers that hold the out-of-sync replicas",
     )
 
 
@@ -119,7 +119,7 @@ def _at_min_isr(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findin
         lambda name, one: len(one.isr) == _must_have(view, name, one) and bool(missing(one, _adding(view, name, one))),
         Severity.WARNING,
         "with only as many replicas in sync as min.insync.replicas",
-        "do not restart a broker now: if one more replica fails, these partitions refuse writes with acks=all",
+        "do not restart a broker now: a partition at min.insync.replicas refuses acks=all writes if a replica fails",
     )
 
 
@@ -187,7 +187,7 @@ def _group_coordinators(view: ClusterView, limits: HealthThresholds) -> Iterator
     for fault, numbers in view.coordinator_faults.items():
         severity = Severity.WARNING if fault.startswith(LOADING) else Severity.CRITICAL
         sentence = f"{counted(len(numbers), 'partition')} {fault} (some groups have no coordinator): {_listed(numbers)}"
-        hint = "check the log of the partitions' leader for the cause; the affected groups can neither join nor commit"
+        hint = f"check the server log of the {OFFSETS_TOPIC} leaders; the affected groups can neither join nor commit"
         yield _Finding(severity, f"topic {OFFSETS_TOPIC}", sentence, hint)
 
 
@@ -369,7 +369,7 @@ def _offline_log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[_
         for one in directories:
             if one.error is not None:
                 sentence = f"log directory {one.path} is offline ({one.error}), and so are its replicas"
-                hint = "check the disk, then restart the broker"
+                hint = "check the disk of the offline log directory, then restart the broker"
                 yield _Finding(Severity.CRITICAL, f"broker {broker}", sentence, hint)
 
 
@@ -386,7 +386,7 @@ def _stuck_moves(view: ClusterView, limits: HealthThresholds) -> Iterator[_Findi
         subject = f"partition {topic}-{number}"
         if gone:
             sentence = f"the reassignment cannot finish: it needs the offline or unknown {_brokers(gone)}"
-            hint = f"start the missing broker, or run `logctl reassign cancel {topic}:{number}`"
+            hint = f"start the reassignment's offline brokers, or run `logctl reassign cancel {topic}:{number}`"
             yield _Finding(Severity.WARNING, subject, sentence, hint)
         elif move.still_s is not None and move.still_s >= limits.still_s:
             lack = "" if move.behind_records is None else f", and is {move.behind_records} records behind"
@@ -431,7 +431,7 @@ def _forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterato
 
 def _uncompacted(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for name, reason in sorted(view.uncompacted.items()):
-        hint = "fix the cause, then run `logctl compact trigger`; the partition's log grows until it is compacted"
+        hint = "fix the compaction error, then run `logctl compact trigger`; the log grows until it is compacted"
         yield _Finding(Severity.WARNING, f"partition {name}", f"the log cannot be compacted: {reason}", hint)
 
 
@@ -439,7 +439,7 @@ def _expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Itera
     for broker, days in sorted(view.certificate_days.items()):
         left = counted(int(days), "day") if days >= 2 else counted(max(0, int(days * 24)), "hour")
         hint = (
-            "renew the certificate; if logctl issued it, run `logctl node renew-certificates` for nodes on other "
+            "renew the TLS certificate; if logctl issued it, run `logctl node renew-certificates` for nodes on other "
             "machines, or `logctl tls init --replace --dir DIR`, where DIR is the folder of the certificates"
         )
         severity = Severity.WARNING if days < 7 else Severity.INFO

@@ -287,7 +287,7 @@ def _wait_for_the_process(node: local_nodes.LocalNode, deadline: Deadline) -> No
         if deadline.expired:
             raise DeadlineExceeded(
                 f"node {node.node_id} (process {node.pid}) is still shutting down",
-                "repeat the command once the process has exited",
+                f"repeat the command once the process of node {node.node_id} has exited",
             )
         backoff.pause(deadline)
 
@@ -328,7 +328,8 @@ def set_aside(
     if local_nodes.describe(log_dir).is_running:
         return {
             _directory(str(log_dir)): OperationFailed(
-                f"node {node_id} was started again during its decommission", "stop the node, and try again"
+                f"node {node_id} was started again during its decommission",
+                f"stop node {node_id}, and repeat the decommission",
             )
         }
     _refuse_another_node(cluster, log_dir, node_id)
@@ -344,7 +345,7 @@ def _refuse_another_node(cluster: Cluster, log_dir: Path, node_id: int) -> None:
         raise OperationFailed(
             f"{log_dir} belongs to node {found['node_id']} of cluster {found['cluster_id']}, not to node {node_id} of "
             "the connected cluster",
-            "the directory was not changed; plan the decommission again",
+            "the log directory was not changed; run `logctl node decommission` again to make a new plan",
         )
 
 
@@ -363,7 +364,7 @@ def _refuse_while_it_holds(cluster: Cluster, node_id: int, deadline: Deadline) -
     if mine:
         raise Declined(
             f"node {node_id} was assigned new replicas during the decommission: {summary(mine)}",
-            f"run `logctl node decommission {node_id} --drain` to move the new replicas",
+            f"run `logctl node decommission {node_id} --drain` to move the node's new replicas to other brokers",
         )
 
 

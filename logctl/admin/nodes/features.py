@@ -221,7 +221,7 @@ class ChangeFeatures(NamedTuple):
             raise OperationFailed(
                 f"{name} is at level {level_text(name, now)}, which is {'above' if now > level else 'below'} "
                 f"the requested level {level}",
-                f"run `logctl cluster {other}` instead",
+                f"run `logctl cluster {other}` to {'lower' if now > level else 'raise'} the level of {name}",
             )
         _check_range(name, state, level)
         return True

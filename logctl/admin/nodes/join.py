@@ -62,7 +62,7 @@ class JoinInfo(NamedTuple):
                 raise Declined(
                     f"this cluster runs {name} at level {level_text(name, level)}, but logctl's bundled broker "
                     + (f"supports levels {lowest} to {highest}" if highest else "does not support this feature"),
-                    "add an Apache Kafka node instead; run `logctl cluster features` to list the feature levels",
+                    "add a node that runs Apache Kafka; run `logctl cluster features` to list the feature levels",
                 )
 
     def refuse_fixed_voters(self) -> None:
@@ -87,7 +87,7 @@ def ask_to_join(cluster: Cluster, deadline: Deadline) -> JoinInfo:
     listeners = [parse_listener(text) for listed in texts for text in listed.split(", ") if text]
     if not listeners or metadata.cluster_id is None:
         raise OperationFailed(
-            "this cluster does not report the addresses of its voters",
+            "this cluster does not report the addresses of its metadata quorum voters",
             "set controller.quorum.bootstrap.servers in a settings file, and run `logctl node start --config FILE`",
         )
     try:

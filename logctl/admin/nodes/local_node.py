@@ -86,7 +86,7 @@ def _nodes_at_bootstrap(session: Session) -> dict[int, LocalNode]:
         raise UsageError(
             "no broker answers, and several local clusters are configured with the bootstrap address; "
             f"their data folders: {', '.join(map(str, folders))}",
-            "choose the cluster with --data FOLDER",
+            "choose one local cluster by its data folder: --data FOLDER",
         )
     return {node.node_id: node for folder in folders for node in local_nodes.nodes_in(folder)}
 

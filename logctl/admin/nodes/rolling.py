@@ -266,7 +266,7 @@ def roll_node(
             deadline.renew()
             if old is not None and _connection(cluster, rejoin.address, deadline) is old:
                 raise OperationFailed(
-                    f"broker {node_id} was not restarted: its connections stayed open while the service restarted",
+                    f"broker {node_id} was not restarted: its connections stayed open while the systemd unit restarted",
                     "check the machine's `node_id` and `service` in the context's inventory; no other node was stopped",
                 )
         patience.renew()
@@ -325,8 +325,8 @@ class _Rejoin:
                 raise DeadlineExceeded(
                     f"node {self._node_id} is not back in sync, and made no progress for {deadline.timeout_s:g} s: "
                     f"{reason}",
-                    "no other node was stopped; check `logctl cluster health` and the node's log, then continue with "
-                    "`logctl audit resume`",
+                    f"no other node was stopped; check `logctl cluster health` and the log of node {self._node_id}, "
+                    "then continue with the other nodes: `logctl audit resume`",
                 )
 
     def _replicas_behind(self, deadline: Deadline) -> int:

@@ -23,7 +23,7 @@ def unserved_uses(cluster: Cluster, blocking: bool, deadline: Deadline) -> tuple
     if uses and not blocking:
         raise Declined(
             "; ".join(uses),
-            "stop the groups' members first, or add --blocking to accept that they stop working",
+            "first stop the members of share and streams groups, or add --blocking to accept that they stop working",
         )
     unread = [f"the share groups and streams groups on {source} could not be listed" for source in found.failures]
     return *uses, *unread

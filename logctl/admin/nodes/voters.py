@@ -70,7 +70,7 @@ class AddVoter(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         self.check()
         refuse_fixed_voters(snapshot)
-        title = f"add node {self.node_id} to the voters"
+        title = f"add node {self.node_id} to the quorum voters"
         quorum, known = snapshot.states[QUORUM] or {}, snapshot.states[voter(self.node_id)]
         if known is not None and self._is_meant(known, quorum):
             return Plan(title, notes=(f"node {self.node_id} is already a voter",), cluster_id=snapshot.cluster_id)
@@ -102,17 +102,17 @@ class AddVoter(NamedTuple):
             named = ", ".join(str(one["directory_id"]) for one in alive)
             raise OperationFailed(
                 f"node {self.node_id} is a quorum observer with several directory ids: {named}",
-                "choose the directory with --directory-id",
+                "choose one of the node's directory ids with --directory-id",
             )
         if found and not alive:
             raise OperationFailed(
                 f"node {self.node_id} has not caught up with the quorum leader in the last {ALIVE_MS // 1000} s",
-                "start the node, wait until it has caught up, and try again",
+                "start the node, wait until it has caught up with the quorum leader, and repeat the command",
             )
         raise OperationFailed(
             f"node {self.node_id} is not fetching the metadata log"
             + (f" with directory id {self.directory_id}" if self.directory_id else ""),
-            f"start the node with controller.quorum.bootstrap.servers; {_LOOK}",
+            f"set controller.quorum.bootstrap.servers on node {self.node_id}, and start the node; {_LOOK}",
         )
 
 
@@ -197,7 +197,7 @@ def refuse_minority(quorum: Mapping[str, Any], node_id: int) -> None:
         raise Declined(
             f"without node {node_id} the quorum would lose its majority: it needs {needed} of {len(rest)} voters "
             f"alive and has {len(alive)}; down or lagging: {gone}",
-            f"first start the down or lagging voters ({gone}), or remove one of those voters instead",
+            f"first start the down or lagging voters ({gone}), or remove one of them from the quorum",
         )
 
 

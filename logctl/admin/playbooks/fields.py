@@ -17,7 +17,7 @@ from logctl.durations import parse_duration_s
 from logctl.errors import UsageError
 from logctl.files import yaml_text
 
-MANUAL: Final = "see docs/playbooks.md, or run `logctl playbook show NAME` for an example"
+MANUAL: Final = "see docs/playbooks.md, or run `logctl playbook show NAME` for an example playbook"
 _LARGEST: Final = 1_000_000
 _DEEPEST: Final = 40
 _WHOLE: Final = re.compile(r"[-+]?(0|[1-9][0-9]{0,17})")
@@ -93,7 +93,7 @@ class PlaybookField:
 
     def each(self) -> list[PlaybookField]:
         if self.node.id != "sequence":
-            self.refuse(f"{self._shown} is not a list", "begin each entry with '- '")
+            self.refuse(f"{self._shown} is not a list", "begin each item of a YAML list with '- '")
         return [PlaybookField(one, self.source) for one in self.node.value]
 
     def text(self) -> str:
@@ -158,7 +158,7 @@ def root(text: str, source: str) -> PlaybookField:
 
 def _refuse_aliases(field: PlaybookField, seen: set[int], depth: int) -> None:
     if id(field.node) in seen:
-        field.refuse("playbooks do not support YAML aliases (*name)", "repeat the value in place of the alias")
+        field.refuse("playbooks do not support YAML aliases (*name)", "replace the YAML alias with its value")
     if depth > _DEEPEST:
         field.refuse(f"the YAML is nested more than {_DEEPEST} levels deep")
     seen.add(id(field.node))

@@ -124,5 +124,5 @@ class _GroupLock:
 def _taken(owner: str) -> Declined:
     return Declined(
         f"a playbook is running on this cluster already, started by {owner or 'another operator'}",
-        "wait for that run to finish; the lock of a crashed run expires after 30 seconds",
+        "wait for the running playbook to finish; the lock of a crashed playbook run expires after 30 seconds",
     )

@@ -78,9 +78,11 @@ def shown(playbook: Playbook) -> ShownPlaybook:
 class PlannedStepItem(TypedDict):
     name: Annotated[str, "the step's number; in a loop, 3.broker=2.1 means step 3, broker 2, inner step 1"]
     title: str
-    state: Annotated[str, "the step's state in the plan, such as 'changes', 'nothing to do', 'skipped' or 'refused'"]
+    state: Annotated[
+        str, "the playbook step's state in the plan, such as 'changes', 'nothing to do', 'skipped' or 'refused'"
+    ]
     risk: Annotated[str, "the step's risk: safe, disruptive or destructive"]
-    sentences: Annotated[list[str], "the step's planned actions, or the reason why there are none"]
+    sentences: Annotated[list[str], "the playbook step's planned actions, or the reason why there are none"]
 
 
 class OfPlannedPlaybook(TypedDict):

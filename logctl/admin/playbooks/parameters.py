@@ -49,7 +49,7 @@ def _secret(given: Any) -> Secret:
 def _refuse_prompt(purpose: str) -> str:
     raise UsageError(
         f"{purpose}: a playbook parameter cannot be given as `prompt:`",
-        "leave out the parameter: in a terminal, logctl then prompts for its value",
+        "leave out the secret parameter: in a terminal, logctl then prompts for its value",
     )
 
 

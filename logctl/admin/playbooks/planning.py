@@ -165,7 +165,7 @@ class PlaybookPlanner:
         behind = self._unforeseen or self._projected
         try:
             if unknown := variables.unknown_in(read):
-                reason = f"the step depends on variables that earlier steps have not set yet: {', '.join(unknown)}"
+                reason = f"the playbook step needs variables that earlier steps have not set yet: {', '.join(unknown)}"
                 yield self._later(step, key, title, variables, reason)
                 return
             title = shown(variables.filled(step.title, self._session))
@@ -178,7 +178,7 @@ class PlaybookPlanner:
         except LogctlError as error:
             if behind and variables.reads_cluster(read) and not self._session.deadline.cancelled:
                 self._session.deadline.renew()
-                may_fail = f"the step may fail: {error.message}"
+                may_fail = f"the playbook step may fail: {error.message}"
                 yield self._later(step, key, title, variables, _depends(behind, key), may_fail)
             elif isinstance(error, Unreachable | DeadlineExceeded):
                 raise
@@ -192,7 +192,7 @@ class PlaybookPlanner:
             return self._later(step, key, title, variables, reason)
         if step.register:
             variables.values[step.register] = skipped_value(step)
-        return PlannedStep(key, title, SKIPPED, (f"the step's condition {step.when.text} is false",))
+        return PlannedStep(key, title, SKIPPED, (f"the playbook step's condition {step.when.text} is false",))
 
     def _loop(self, step: PlaybookStep, loop: LoopAct, key: str, variables: PlaybookVariables) -> Iterator[PlannedStep]:
         begun = None if self._record is None else self._record.items.get(key)
@@ -296,7 +296,7 @@ class PlaybookPlanner:
             return ()
         if self._projected and (isinstance(operation, Unresolved) or self.projection.affects(operation.wants())):
             return (_depends(self._unforeseen or self._projected, key),)  # the error may describe the projection
-        at_present = f"at present the step would be refused: {error.message}"
+        at_present = f"at present the playbook step would be refused: {error.message}"
         if self._unforeseen:
             return _depends(self._unforeseen, key), at_present
         may_fail = step.on_failure == CONTINUE or (step.retries and can_retry(error))
@@ -327,7 +327,7 @@ class PlaybookPlanner:
 
 def _as_forecast(planned: PlannedStep, plan: Plan) -> PlannedStep:
     warnings = tuple(f"forecast for step {planned.key}: {warning}" for warning in plan.warnings)
-    sentences = (*planned.sentences, "this plan is a forecast: the step is planned again when it is reached")
+    sentences = (*planned.sentences, "this plan is a forecast: the playbook step is planned again before it runs")
     return planned._replace(sentences=sentences, plan=plan._replace(warnings=warnings))
 
 
@@ -340,8 +340,8 @@ def _with_retries(planned: PlannedStep, step: PlaybookStep) -> PlannedStep:
 
 def _depends(earlier_key: str, key: str) -> str:
     if earlier_key == key:
-        return "the step depends on the health checks in its `gate`"
-    return f"the step depends on the outcome of step {earlier_key}"
+        return "the playbook step depends on the health checks in its `gate`"
+    return f"the playbook step depends on the outcome of step {earlier_key}"
 
 
 def refuse_other_context(session: Session, playbook: Playbook) -> None:
@@ -351,7 +351,7 @@ def refuse_other_context(session: Session, playbook: Playbook) -> None:
         here = f"the context is {context}" if context else "no context is selected"
         raise UsageError(
             f"playbook {playbook.name} may run only in contexts {', '.join(playbook.contexts)}, but {here}",
-            "select an allowed context with -C",
+            "use -C to select a context that the playbook allows",
         )
 
 

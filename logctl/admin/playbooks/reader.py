@@ -132,7 +132,10 @@ class _Reader:
                 if not _VARIABLE.fullmatch(name) or name in (*_RESERVED, "value"):
                     if _VARIABLE.fullmatch(name):
                         field.refuse(f"the parameter name `{name}` is reserved in expressions", "choose another name")
-                    field.refuse(f"{name!r} is not a valid parameter name", "use lowercase letters, digits and _")
+                    field.refuse(
+                        f"{name!r} is not a valid parameter name",
+                        "use only lowercase letters, digits and _ in a parameter name",
+                    )
                 found.append(_parameter(name, field, [one.name for one in found]))
         return tuple(found)
 
@@ -142,7 +145,7 @@ class _Reader:
         found: list[PlaybookStep] = []
         entries = given.each()
         if not entries:
-            given.refuse("the list of steps is empty")
+            given.refuse("the list of playbook steps is empty")
         for field in entries:
             with self._collecting():
                 found.append(self._step(field, scope))
@@ -157,7 +160,7 @@ class _Reader:
             said = "needs one of the fields" if not kinds else "can have only one of the fields"
             given.refuse(
                 f"a step {said} {', '.join(kinds or STEP_KINDS)}",
-                "give exactly one of these fields to set the step's action",
+                "give each playbook step exactly one action field, such as `change`, `check` or `run`",
             )
         kind = STEP_KINDS[kinds[0]]
         fields = given.table((*COMMON_FIELDS, kinds[0], *kind.fields), f"a step with `{kinds[0]}`")
@@ -167,7 +170,7 @@ class _Reader:
         act = kind.read(self, fields[kinds[0]], fields, scope)
         register = _variable(fields["register"]) if "register" in fields else ""
         if register in scope.names:
-            fields["register"].refuse(f"variable {register} is already defined")
+            fields["register"].refuse(f"playbook variable {register} is already defined")
         inside = scope.with_result(register, act) if register else scope
         return PlaybookStep(
             _text(fields["name"], scope) if "name" in fields else _title(act),
@@ -205,7 +208,7 @@ class _Reader:
             if one.required and one.name not in arguments and len(arguments) == len(table):
                 given.refuse(
                     f"`{change.name}` needs the argument `{one.name}`: {one.about.help}",
-                    f"see `logctl {change.name} --help`",
+                    f"`logctl {change.name} --help` lists the arguments",
                 )
         return ChangeAct(noun, change.verb, arguments)
 
@@ -220,7 +223,9 @@ class _Reader:
         noun = given.one_of(tuple(ORDERS))
         variable = _variable(fields["as"]) if "as" in fields else noun
         if variable in scope.names:
-            given.refuse(f"variable {variable} is already defined", "give the loop variable another name with `as`")
+            given.refuse(
+                f"playbook variable {variable} is already defined", "give the loop variable another name with `as`"
+            )
         inside = scope.plus(variable, f"{noun}s")
         order = fields["order"].one_of(tuple(ORDERS[noun])) if "order" in fields else next(iter(ORDERS[noun]))
         where = _condition(fields["where"], inside) if "where" in fields else None
@@ -236,7 +241,8 @@ class _Reader:
         whole = given.node.id == "scalar" and re.fullmatch(r"\$\{[^{}]+\}", given.node.value)
         if given.node.id != "sequence" and not whole:
             given.refuse(
-                "a command must be a list of the program and its arguments", "example: run: [systemctl, status, kafka]"
+                "a command must be a list of the program and its arguments",
+                "write the playbook step's command as a list, such as run: [systemctl, status, kafka]",
             )
         return _remote("run", {"command": _value(given, scope._replace(secrets=frozenset()))}, fields, scope)
 
@@ -246,7 +252,8 @@ class _Reader:
         if "mode" in fields:
             arguments["mode"] = fields["mode"].text()
             if not re.fullmatch(r"[0-7]{3,4}", arguments["mode"]):
-                fields["mode"].refuse(f"{arguments['mode']!r} is not a file mode", "write the mode in octal: 0600")
+                hint = "write the file mode in octal, such as 0600"
+                fields["mode"].refuse(f"{arguments['mode']!r} is not a file mode", hint)
         if "owner" in fields:
             arguments["owner"] = _text(fields["owner"], scope)
         return _remote("upload", arguments, fields, scope)
@@ -363,8 +370,11 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
         if isinstance(piece, Expression):
             _check_names(piece, field, scope)
             for name in sorted(piece.names & scope.secrets):
-                hint = "use secrets only in `run` and conditions; in a `change` step, write env:NAME or file:PATH"
-                exposed = "this field's value is shown and kept in the audit journal"
+                hint = (
+                    "use a playbook's secret variables only in `run` and in conditions; "
+                    "in a `change` step, write env:NAME or file:PATH"
+                )
+                exposed = "the value of this playbook field is shown, and kept in the audit journal"
                 field.refuse(f"variable `{name}` is a secret, and cannot be used here: {exposed}", hint)
     return found
 
@@ -372,7 +382,7 @@ def _text(field: PlaybookField, scope: _Scope) -> Template | str:
 def _question(field: PlaybookField, scope: _Scope) -> SqlQuestion:
     if ROWS in scope.names:
         hint = f"rename the variable: the name `{ROWS}` is reserved for the result of the step's `sql` query"
-        field.refuse(f"variable {ROWS} is already defined", hint)
+        field.refuse(f"the playbook variable `{ROWS}` is already defined", hint)
     text = _text(field, scope)
     try:
         return read_question(text)
@@ -407,7 +417,7 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
 
 def _matching(field: PlaybookField, form: re.Pattern[str], expected: str) -> str:
     if not form.fullmatch(field.text()):
-        field.refuse(f"{field.text()!r} is not a valid name", f"use {expected}, starting with a letter")
+        field.refuse(f"{field.text()!r} is not a valid name", f"use a name of {expected}, starting with a letter")
     return field.text()
 
 
@@ -437,7 +447,8 @@ def _refuse_outside(field: PlaybookField) -> None:
     folder = Path(field.source).resolve().parent
     path = (folder / field.text()).resolve()
     if not path.is_relative_to(folder):
-        field.refuse(f"{field.text()} is not in the folder of the playbook", "put the file beside the playbook")
+        hint = "put the file to upload in the playbook's folder"
+        field.refuse(f"{field.text()} is not in the folder of the playbook", hint)
     if not path.is_file():
         field.refuse(f"there is no file {field.text()} in {folder}")
 

@@ -47,7 +47,7 @@ class RemoteStep:
             elif not self._act.hide_output:
                 yield self._masked(event)
         if self._failed:
-            error = HostsFailed(f"the step failed on {'; '.join(map(self._cause, self._failed))}")
+            error = HostsFailed(f"the playbook step failed on {'; '.join(map(self._cause, self._failed))}")
             error.hint = mask_lines(next((answer.hint for answer in self._failed if answer.hint), ""), self._values)
             error.is_final = any(answer.is_final for answer in self._failed)
             raise error

@@ -17,30 +17,35 @@ def read_retries(fields: Mapping[str, PlaybookField], act: Act) -> tuple[int, fl
     """The number of retries and the seconds between two attempts. Raises UsageError."""
     if "retries" not in fields:
         if "retry_delay" in fields:
-            fields["retry_delay"].refuse("retry_delay has no effect without retries", "add `retries: NUMBER`")
+            fields["retry_delay"].refuse(
+                "a playbook step's `retry_delay` has no effect without `retries`", "add `retries: NUMBER`"
+            )
         return 0, RETRY_DELAY_S
     if objection := _objection(act):
         fields["retries"].refuse(*objection)
     count = fields["retries"].value()
     if isinstance(count, bool) or not isinstance(count, int) or not 0 <= count <= MOST_RETRIES:
-        fields["retries"].refuse(f"retries must be a whole number from 0 to {MOST_RETRIES}")
+        fields["retries"].refuse(f"a playbook step's `retries` must be a whole number from 0 to {MOST_RETRIES}")
     return count, fields["retry_delay"].duration_s() if "retry_delay" in fields else RETRY_DELAY_S
 
 
 def _objection(act: Act) -> tuple[str, str] | None:
     """Why the step cannot be retried, with a hint."""
     if isinstance(act, CheckAct):
-        return "a `check` or `until` step cannot have retries", "use `until` with a `deadline` to wait for a condition"
+        return (
+            "a playbook's `check` or `until` step cannot have retries",
+            "use `until` with a `deadline` to wait for a condition",
+        )
     if isinstance(act, LoopAct):
-        return "a loop cannot have retries", "set retries on the steps of the loop"
+        return "a playbook loop cannot have `retries`", "set `retries` on the playbook steps inside the loop"
     if not isinstance(act, ChangeAct | RemoteAct):
-        return "retries have no effect on an `approve` or `tell` step", "remove the field"
+        return "retries have no effect on an `approve` or `tell` step", "remove `retries` from the playbook step"
     name = f"{act.noun} {act.verb}" if isinstance(act, ChangeAct) else f"service: {act.arguments.get('action')}"
     if restarts_nodes(act) or name == "service: restart":
         message = f"`{name}` cannot have retries: another attempt could stop a node that is still recovering"
-        return message, "remove the field; after a failure, check the node and run `logctl playbook resume`"
+        return message, "remove the step's `retries`; after a failure, check the node and run `logctl playbook resume`"
     if name == "token create":
-        return "`token create` cannot have retries: each attempt could create another token", "remove the field"
+        return "`token create` cannot have retries: each attempt could create another token", "remove `retries`"
     return None
 
 

@@ -275,7 +275,7 @@ class PlaybookRun:
         is_resumed = self._record is not None and self._record.has_started(key)
         if step.when is not None and not is_resumed and not variables.truth(step.when, self._now()):
             value = skipped_value(step)
-            reason = f"the step's condition {step.when.text} is false"
+            reason = f"the playbook step's condition {step.when.text} is false"
             yield self._note(PlaybookStepRecord(key, title, SKIPPED, value), reason)
             return value
         if isinstance(step.act, LoopAct):
@@ -360,7 +360,8 @@ class PlaybookRun:
                 verb = "run" if step.on_failure == ROLLBACK else "resume"
                 raise Declined(
                     f"the step was not started because a health check failed: {problems}",
-                    f"run `logctl playbook {verb}` when `logctl cluster health` no longer reports the problem",
+                    f"run `logctl playbook {verb}` when `logctl cluster health` shows that the failed health check "
+                    "passes",
                 )
             yield PlaybookWaits(key, problems, patience.left_s)
             backoff.pause(patience)

@@ -116,10 +116,12 @@ class PlaybookRuns(NamedTuple):
             return found[0]
         if found:
             raise UsageError(
-                f"{wanted!r} matches several run ids: {', '.join(one.run_id for one in found[:5])}",
+                f"{wanted!r} matches several playbook run ids: {', '.join(one.run_id for one in found[:5])}",
                 "give the whole id of the playbook run",
             )
-        raise UsageError(f"the audit journal has no playbook run {wanted!r}", "see `logctl playbook history`")
+        raise UsageError(
+            f"the audit journal has no playbook run {wanted!r}", "`logctl playbook history` lists the playbook runs"
+        )
 
 
 def read_runs(journal: Journal) -> PlaybookRuns:

@@ -14,7 +14,7 @@ from logctl.admin.playbooks.reader import COMMON_FIELDS, STEP_KINDS, arguments_b
 from logctl.admin.playbooks.retries import MOST_RETRIES
 
 _TEXT: Final = {"type": "string"}
-_EXPRESSION: Final = {"type": ["string", "boolean"], "description": "An expression in CEL."}
+_EXPRESSION: Final = {"type": ["string", "boolean"], "description": "A Common Expression Language (CEL) expression."}
 _STEPS: Final = {"type": "array", "minItems": 1, "items": {"$ref": "#/$defs/step"}}
 _TYPES: Final = {bool: "boolean", int: "integer", float: "number", str: "string", tuple: "array", dict: "object"}
 
@@ -52,7 +52,7 @@ def _parameter() -> dict[str, Any]:
             "description": _TEXT,
             "default": {"description": "The parameter's default value. A parameter without a default is required."},
             "choices": {"type": "array"},
-            "check": {**_EXPRESSION, "description": "A condition that the parameter's `value` must meet."},
+            "check": {**_EXPRESSION, "description": "A condition that the playbook parameter's `value` must meet."},
         },
     }
 
@@ -72,8 +72,8 @@ def _step() -> dict[str, Any]:
 
 
 _COMMON: Final[dict[str, Any]] = {
-    "name": {**_TEXT, "description": "Name of the step in the output; ${EXPRESSION} is replaced by its value."},
-    "when": {**_EXPRESSION, "description": "The step is skipped when this condition is false."},
+    "name": {**_TEXT, "description": "Display name of the playbook step; ${EXPRESSION} is replaced by its value."},
+    "when": {**_EXPRESSION, "description": "The playbook step is skipped when this condition is false."},
     "register": {**_TEXT, "description": "Variable that receives the step's result."},
     "on_failure": {"enum": [STOP, ROLLBACK, CONTINUE]},
     "undo": {"anyOf": [{"const": "none"}, _STEPS]},
@@ -88,13 +88,13 @@ _COMMON: Final[dict[str, Any]] = {
 }
 _OF_KINDS: Final[dict[str, Any]] = {
     "with": {"type": "object", "description": "The arguments of the logctl command that the step runs."},
-    "check": {**_EXPRESSION, "description": "The step fails unless this condition is true."},
-    "until": {**_EXPRESSION, "description": "The step waits, up to its deadline, until this condition is true."},
+    "check": {**_EXPRESSION, "description": "Condition that must be true, or the playbook step fails."},
+    "until": {**_EXPRESSION, "description": "Condition that the playbook step waits for, up to its deadline."},
     "deadline": {"type": ["string", "integer"], "description": "Time limit of the step, such as 90s, 10m or 2h."},
     "sql": {**_TEXT, "description": "A SQL SELECT over topics. The step's condition reads the result as `rows`."},
-    "otherwise": {**_TEXT, "description": "Error message to show if the step's condition is false."},
+    "otherwise": {**_TEXT, "description": "Error message to show if a playbook step's condition is false."},
     "approve": {**_TEXT, "description": "Question that the operator must confirm before the playbook continues."},
-    "tell": {**_TEXT, "description": "Message that the step shows to the operator."},
+    "tell": {**_TEXT, "description": "Message that the playbook step shows to the operator."},
     "for_each": {"enum": list(ORDERS)},
     "as": {**_TEXT, "description": "Name of the loop variable of `for_each`, instead of the default name."},
     "order": {"enum": list(dict.fromkeys(order for orders in ORDERS.values() for order in orders))},
@@ -105,11 +105,14 @@ _OF_KINDS: Final[dict[str, Any]] = {
     "to": {**_TEXT, "description": "Destination path of the uploaded file."},
     "mode": {"type": ["string", "integer"], "description": "The mode of the uploaded file in octal, such as 0600."},
     "owner": {"type": ["string", "integer"], "description": "The owner of the uploaded file: USER or USER:GROUP."},
-    "hide_output": {"type": "boolean", "description": "Do not show the step's output or keep it in the audit journal."},
+    "hide_output": {
+        "type": "boolean",
+        "description": "Keep the playbook step's output off the screen and out of the audit journal.",
+    },
     "service": {"enum": ["start", "stop", "restart"]},
     "read": {**_TEXT, "description": "Path of the file to read on the step's hosts."},
-    "hosts": _texts("The step's hosts, named as in the context's inventory; `localhost` is this machine."),
-    "sudo": {"type": "boolean", "description": "Run the step as root; prompts for the sudo password if needed."},
+    "hosts": _texts("The playbook step's hosts, named as in the context's inventory; `localhost` is this machine."),
+    "sudo": {"type": "boolean", "description": "Run the playbook step as root; asks for the sudo password if needed."},
 }
 
 

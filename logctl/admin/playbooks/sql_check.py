@@ -54,7 +54,8 @@ def read_question(template: Template | str) -> SqlQuestion:
         outline += _STAND_IN if isinstance(piece, Expression) else piece
     if len(split_statements(outline)) != 1 or not is_question(outline):
         raise UsageError(
-            "the field `sql` must be one SELECT without EMIT", "run other statements with `change: query apply`"
+            "the field `sql` must be one SELECT without EMIT",
+            "run CREATE, INSERT INTO ... SELECT or DROP in a playbook step with `change: query apply`",
         )
     return SqlQuestion(tuple(texts), tuple(values), tuple(_quote_at(outline, start) for start in starts))
 
@@ -65,8 +66,8 @@ def _quote_at(outline: str, position: int) -> str:
         return ""
     if around[:1] not in ("'", '"', "`"):
         raise UsageError(
-            "the field `sql` cannot have ${...} in a comment, or in a string quoted with E'...' or $$",
-            "use plain quotes, or write $${ for a literal ${",
+            "a playbook's `sql` query cannot have ${...} in a comment, or in a string quoted with E'...' or $$",
+            "put ${...} in a plain '...' SQL string, or write $${ for a literal ${",
         )
     return around[0]
 
@@ -80,7 +81,10 @@ def _literal(value: Any) -> str:
         return "'" + value.replace("'", "''") + "'"
     if isinstance(value, list | tuple):
         return f"[{', '.join(map(_literal, value))}]"
-    raise OperationFailed(f"{value!r} cannot be written as a SQL literal", "use a string, number, boolean or list")
+    raise OperationFailed(
+        f"{value!r} cannot be written as a SQL literal",
+        "each ${...} in the playbook step's field `sql` must evaluate to a string, number, boolean or list",
+    )
 
 
 def question_rows(session: Session, text: str) -> list[dict[str, Any]]:
@@ -98,7 +102,8 @@ def question_rows(session: Session, text: str) -> list[dict[str, Any]]:
             rows += batch
             if len(rows) > ROWS_MAX:
                 raise OperationFailed(
-                    f"the `sql` query returns more than {ROWS_MAX:,} rows", "aggregate the rows, or add a LIMIT"
+                    f"the `sql` query returns more than {ROWS_MAX:,} rows",
+                    "aggregate the rows in the SQL query, or add a LIMIT to the query",
                 )
     if session.deadline.cancelled:
         raise Cancelled("the playbook run was cancelled during a SQL query")

@@ -52,7 +52,7 @@ class PlaybookVariables:
         if not for_command and (secret := sorted(name for name in names if any(secrets_in(self.values.get(name))))):
             raise OperationFailed(
                 f"the variable {secret[0]} contains a secret, but is used in a playbook field that forbids secrets",
-                "use secrets only in conditions and in `run`",
+                "in a playbook, use secrets only in conditions and in `run` commands",
             )
         return evaluate(partial(filled, value), names, self._read(names, session))
 
@@ -92,8 +92,8 @@ class PlaybookVariables:
         if lost := sorted(name for name in names if secrets_missing(self.values.get(name))):
             hint = "start a new run with `logctl playbook run`"
             raise OperationFailed(
-                f"the variable {lost[0]} was lost when the run stopped: the output of a step with hide_output is not "
-                "saved",
+                f"the variable {lost[0]} was lost when the playbook run stopped: the output of a step with "
+                "hide_output is not saved",
                 hint,
             )
         facts = [name for name in names if name in FACTS and name not in self.values]

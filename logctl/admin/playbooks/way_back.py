@@ -118,7 +118,9 @@ def plan_way_back(session: Session, playbook: Playbook, record: PlaybookRecord) 
 def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBack) -> Iterator[PlannedStep]:
     key, title = one.done.key, one.done.title
     if one.step.undo:
-        yield PlannedStep(key, title, LATER, ("the step is undone by its `undo` steps",), risk=worst(one.step.undo))
+        yield PlannedStep(
+            key, title, LATER, ("the playbook step is undone by its `undo` steps",), risk=worst(one.step.undo)
+        )
     elif isinstance(one.step.act, RemoteAct):
         yield PlannedStep(key, title, STAYS, (NO_WAY_BACK,))
     else:

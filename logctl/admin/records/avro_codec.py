@@ -42,7 +42,7 @@ class AvroCodec:
                 left = len(reader.data) - reader.position
                 raise ValueError(f"{left:,} {'byte is' if left == 1 else 'bytes are'} left over after decoding")
         except ValueError as error:
-            raise ValueError(f"the data does not match its Avro schema: {error}") from None
+            raise ValueError(f"the record data does not match its Avro schema: {error}") from None
         return document
 
 

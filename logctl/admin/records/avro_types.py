@@ -35,12 +35,12 @@ class _Walk:
     def spend(self, values: int, characters: int = 0) -> None:
         self._budget -= values * _VALUE_COST + characters
         if self._budget < 0:
-            raise DataMisfit("the data expands to more values than logctl's safety limit allows")
+            raise DataMisfit("the Avro data expands to more values than logctl's safety limit allows")
 
     def enter(self) -> None:
         self._depth += 1
         if self._depth > DEPTH_MAX:
-            raise DataMisfit(f"the data is nested more than {DEPTH_MAX} levels deep")
+            raise DataMisfit(f"the Avro data is nested more than {DEPTH_MAX} levels deep")
 
     def leave(self) -> None:
         self._depth -= 1
@@ -61,7 +61,7 @@ class AvroReader(_Walk):
 
     def take(self, size: int) -> bytes:
         if not 0 <= size <= len(self.data) - self.position:
-            raise DataMisfit("the data has a negative length prefix" if size < 0 else "the data ends too early")
+            raise DataMisfit("an Avro length prefix is negative" if size < 0 else "the Avro data ends too early")
         self.position += size
         return self.data[self.position - size : self.position]
 
@@ -250,7 +250,7 @@ class EnumType(TypeCodec):
     def read(self, reader: AvroReader) -> str:
         index = reader.long()
         if not 0 <= index < len(self._symbols):
-            raise DataMisfit(f"the data selects symbol number {index}, which the enum {self.name} does not have")
+            raise DataMisfit(f"the Avro data selects symbol number {index}, which the enum {self.name} does not have")
         reader.spend(0, len(self._symbols[index]))
         return self._symbols[index]
 
@@ -309,7 +309,7 @@ class MapType(TypeCodec):
         for _ in reader.items():
             key = reader.string()
             if key in found and reader.exact:
-                raise DataMisfit("the map has this key twice").within(key)
+                raise DataMisfit("the Avro map has a duplicate key").within(key)
             found[key] = _read(self._values, reader, key)
         reader.leave()
         return found
@@ -388,7 +388,7 @@ class UnionType(TypeCodec):
     def read(self, reader: AvroReader) -> Any:
         index = reader.long()
         if not 0 <= index < len(self._branches):
-            raise DataMisfit(f"the data selects branch number {index}, which the union does not have")
+            raise DataMisfit(f"the Avro data selects branch number {index}, which the union does not have")
         branch = self._branches[index]
         value = branch.read(reader)
         if value is None or not reader.exact:

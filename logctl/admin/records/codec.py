@@ -203,4 +203,5 @@ def read_zigzag(data: bytes, position: int) -> tuple[int, int]:
         value |= (byte & 0x7F) << 7 * count
         if byte < 0x80 and value < 1 << 64:
             return (value >> 1) ^ -(value & 1), position + count + 1
-    raise DataMisfit("the data ends too early" if len(data) < position + 10 else "a varint has more than 64 bits")
+    is_short = len(data) < position + 10
+    raise DataMisfit("the record data ends too early" if is_short else "a varint has more than 64 bits")

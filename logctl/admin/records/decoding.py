@@ -126,7 +126,7 @@ class PayloadDecoder:
 
 
 def _reason(error: Exception) -> str:
-    return "the data is nested too deeply" if isinstance(error, RecursionError) else str(error)
+    return "the record data is nested too deeply" if isinstance(error, RecursionError) else str(error)
 
 
 def _is_text(data: bytes, length: int) -> bool:
@@ -157,11 +157,11 @@ def _laid_out(data: bytes) -> str:
     from logctl.files import exact_json
 
     if len(data) > PAGE_BYTES:
-        raise ValueError("the data is larger than 1 MiB")
+        raise ValueError("the record data is larger than 1 MiB")
     try:
         return exact_json.indented(exact_json.loads(data.decode()))
     except UnicodeDecodeError:
-        raise ValueError("the data is not UTF-8 text") from None
+        raise ValueError("the record data is not UTF-8 text") from None
 
 
 def _hexadecimal(data: bytes) -> str:
@@ -179,7 +179,7 @@ def _as_numbers(data: bytes) -> str:
     fitting = [(name, code) for name, code in _NUMBERS if struct.calcsize(code) == len(data)]
     found = [f"{name:6}  {struct.unpack(code, data)[0]}" for name, code in fitting]
     if not found:
-        raise ValueError(f"binary numbers have 1, 2, 4 or 8 bytes, but the data has {len(data):,}")
+        raise ValueError(f"binary numbers have 1, 2, 4 or 8 bytes, but the record data has {len(data):,} bytes")
     return "\n".join(found)
 
 

@@ -105,7 +105,7 @@ def _compact(text: str) -> str:
     except json.JSONDecodeError as error:
         raise ValueError(f"{error.msg.lower()} (line {error.lineno}, column {error.colno})") from None
     except RecursionError:
-        raise ValueError("the data is nested too deeply") from None
+        raise ValueError("the JSON is nested too deeply") from None
     lines = json_lines(text, keep_escapes=True)
     return "".join(f"{name and f'{name}:'}{value}{comma}" for _, name, value, comma in lines)
 

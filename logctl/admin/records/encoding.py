@@ -28,7 +28,7 @@ class PayloadEncoder:
         if found.has_rules:
             raise OperationFailed(
                 f"the schema with the id {found.id} has data rules, such as field encryption, that logctl cannot run",
-                "write these records with a serializer that runs the rules",
+                "produce the records with a client whose serializer runs the schema's data rules",
             )
         self.schema = found
         self.message = _message_named(found, choice.message)
@@ -40,7 +40,7 @@ class PayloadEncoder:
         except UnicodeDecodeError as error:
             raise ValueError(f"the text is not UTF-8: byte {error.start + 1} is invalid") from None
         except RecursionError:
-            raise ValueError("the data is nested too deeply") from None
+            raise ValueError("the JSON is nested too deeply") from None
         except ValueError as error:
             raise ValueError(f"the text is not JSON: {error}") from None
         return self.schema.encode(document, self.message or message)

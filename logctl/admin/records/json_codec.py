@@ -38,7 +38,7 @@ class JsonCodec:
         try:
             document = exact_json.loads(payload.decode())
         except ValueError as error:
-            raise ValueError(f"the data is not JSON: {error}") from None
+            raise ValueError(f"the record data is not JSON: {error}") from None
         _check_nesting(document)
         return DecodedData(document)
 
@@ -62,7 +62,7 @@ def _check_nesting(document: Any) -> None:
         level = [inner for values in containers if isinstance(values, list | ValuesView) for inner in values]
         if not level:
             return
-    raise ValueError(f"the data is nested more than {_NESTING_MAX} levels deep")
+    raise ValueError(f"the JSON is nested more than {_NESTING_MAX} levels deep")
 
 
 class _ExactInteger(int):

@@ -94,14 +94,14 @@ def _with_descendants(node: Any) -> Iterator[Any]:
 def parse_path(text: str) -> JsonPath:
     """Raises UsageError, naming the place from which on it cannot be read."""
     if not text.startswith("$"):
-        raise UsageError(f"{text!r} is not a JSON path", "begin the path with $, as in $.customer.id")
+        raise UsageError(f"{text!r} is not a JSON path", "begin the JSON path with $, as in $.customer.id")
     steps = []
     position = 1
     while position < len(text):
         found = _STEP.match(text, position)
         if found is None:
             raise UsageError(
-                f"the JSON path {text!r} is invalid at {text[position:]!r}", "write the path like $.a.b[0]['c d']"
+                f"the JSON path {text!r} is invalid at {text[position:]!r}", "write a JSON path like $.a.b[0]['c d']"
             )
         steps.append(_step(found))
         position = found.end()

@@ -55,9 +55,9 @@ class ProtobufCodec:
         name = message.DESCRIPTOR.full_name
         if not message.IsInitialized():
             missing = shortened(", ".join(message.FindInitializationErrors()), 200)
-            raise ValueError(f"the data lacks required fields of the Protobuf message {name}: {missing}")
+            raise ValueError(f"the record data lacks required fields of the Protobuf message {name}: {missing}")
         if message.ByteSize() != size:
-            raise ValueError(f"the data has fields that the Protobuf message {name} does not define")
+            raise ValueError(f"the record data has fields that the Protobuf message {name} does not define")
         return DecodedData(document, name)
 
     def readable(self, payload: bytes) -> Any:
@@ -98,7 +98,7 @@ class ProtobufCodec:
             document = json_format.MessageToDict(message, preserving_proto_field_name=True, descriptor_pool=self._pool)
         except Exception as error:  # the library's errors have no common class
             reason = shortened(str(error), 300)
-            raise ValueError(f"the data does not match the Protobuf message {name}: {reason}") from None
+            raise ValueError(f"the record data does not match the Protobuf message {name}: {reason}") from None
         if isinstance(document, dict):
             document = ProtobufDocument(document)
             document.field_names = self._field_names

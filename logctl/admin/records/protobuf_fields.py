@@ -36,7 +36,7 @@ _BELOW_NANOSECONDS: Final = re.compile(r"\.[0-9]{9}0*[1-9]")
 def checked_message(descriptor: Any, value: Any, depth: int = 0) -> Any:
     """The document with Python's numbers, for `json_format.ParseDict`. Raises DataMisfit."""
     if depth > DEPTH_MAX:
-        raise DataMisfit(f"the data is nested more than {DEPTH_MAX} levels deep")
+        raise DataMisfit(f"the Protobuf message is nested more than {DEPTH_MAX} levels deep")
     if descriptor.full_name in _TEXTS:
         return _well_known_text(descriptor, value)
     if descriptor.file.name == _WRAPPERS_FILE:
@@ -106,7 +106,7 @@ def _map(entry: Any, value: Any, depth: int) -> dict[str, Any]:
         given = {"true": True, "false": False}.get(name, name) if is_boolean else name
         key = str(_item(entry["key"], name, given, depth))
         if key in checked:
-            raise DataMisfit("the map has this key twice").within(name)
+            raise DataMisfit("the Protobuf map has a duplicate key").within(name)
         checked[name if is_boolean else key] = _item(entry["value"], name, item, depth)
     return checked
 

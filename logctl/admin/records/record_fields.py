@@ -33,4 +33,6 @@ def parse_field(text: str) -> RecordField:
         return RecordField(part, path=parse_path(rest) if colon else None)
     if part == HEADER and rest:
         return RecordField(HEADER, rest)
-    raise UsageError(f"{text!r} does not name a record field", "write key, value, header:NAME or value:$.path")
+    raise UsageError(
+        f"{text!r} does not name a record field", "write a record field as key, value, header:NAME or value:$.path"
+    )

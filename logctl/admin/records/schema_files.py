@@ -49,7 +49,7 @@ def _protobuf(data: bytes, message: str) -> Codec:
     try:
         return ProtobufCodec(_pool(files).FindMessageTypeByName(name).file, name)
     except KeyError:
-        raise ValueError(f"the schema has no message {name}") from None
+        raise ValueError(f"the Protobuf schema has no message type {name}") from None
 
 
 def _pool(files: Sequence[Any]) -> Any:

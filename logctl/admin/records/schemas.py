@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 _HEADER_BYTES: Final = 5
 _ERROR_KEPT_S: Final = 30.0
 _SCHEMAS_KEPT: Final = 256
-_NO_ID: Final = "the data does not begin with a schema id"
+_NO_ID: Final = "the record key or value does not begin with a schema id"
 _Found = TypeVar("_Found")
 
 
@@ -60,7 +60,7 @@ class RegisteredCodec(NamedTuple):
         try:
             return b"\0" + self.id.to_bytes(4) + self.codec.encode(document, message)
         except RecursionError:
-            raise ValueError("the data is nested too deeply") from None
+            raise ValueError("the record key or value is nested too deeply") from None
 
 
 class RecordSchemas:
@@ -111,7 +111,7 @@ class RecordSchemas:
         try:
             return self._with_codec(data, _decoded)
         except RecursionError:
-            raise ValueError("the data is nested too deeply") from None
+            raise ValueError("the record key or value is nested too deeply") from None
 
     def _with_codec(self, data: bytes, use: Callable[[Codec, bytes, int | None], _Found]) -> _Found:
         schema_id = _schema_id(data)

@@ -147,7 +147,7 @@ def parse_json(line: bytes, number: int, encoded: Collection[str] = ()) -> Parse
     )
     partition = _number_of(item, "partition", number, -1)
     if "value" not in item:
-        raise UsageError(f"line {number}: the field 'value' is missing", 'for a tombstone write "value": null')
+        raise UsageError(f"line {number}: the JSON record has no field 'value'", 'for a tombstone write "value": null')
     return Parsed(record, partition if partition >= 0 else None)
 
 
@@ -366,7 +366,7 @@ def template(text: str, null: bytes = b"", forms: Forms = _AS_THEY_ARE) -> Batch
         elif lone is not None:
             raise UsageError(
                 f"the output template {text!r} ends in the middle of a field or escape",
-                "add the missing letter, as in %s or \\n, or double the last character to print it",
+                "end the output template with a whole field or escape, such as %s or \\n; %% prints %, \\\\ prints \\",
             )
         else:
             pieces.append(literal.encode())
@@ -397,7 +397,9 @@ def _field(letter: str, text: str, null: bytes, forms: Forms) -> bytes | _Column
     }
     if letter not in fields:
         known = " ".join(f"%{name}" for name in fields)
-        raise UsageError(f"%{letter} in the output template {text!r} is not a field", f"the fields are {known}")
+        raise UsageError(
+            f"%{letter} in the output template {text!r} is not a known placeholder", f"the placeholders are {known}"
+        )
     return fields[letter]
 
 

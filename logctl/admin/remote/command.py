@@ -56,7 +56,8 @@ class RemoteCommand(NamedTuple):
         """Raises UsageError for what no process can get as an argument."""
         if not self.arguments or not self.arguments[0]:
             raise UsageError(
-                "there is no command to run", "write the command after --: logctl node exec NODE -- uptime"
+                "no command to run on the nodes was given",
+                "write the command after --: logctl node exec NODE -- uptime",
             )
         if any("\0" in argument for argument in self.arguments):
             raise UsageError("a command argument cannot contain a NUL byte")
@@ -172,7 +173,7 @@ class _Conversation:
         if self._was_asked:
             raise AccessDenied(
                 f"{self._host.name}: sudo refused the password of {self._host.login_name}",
-                "repeat the command with the correct password",
+                "repeat the command with the correct sudo password",
             )
         self._was_asked = True
         channel.sendall(f"{self._io.password()}\n".encode())
@@ -203,14 +204,14 @@ class _Conversation:
         if deadline.expired:
             raise DeadlineExceeded(
                 f"{self._host.name}: `{self._command}` has not ended {deadline.limit}",
-                "the command may still be running on the machine; raise --timeout to wait longer",
+                f"the remote command may still be running on {self._host.name}; raise --timeout to wait longer",
             )
 
     def _broken(self) -> DeadlineExceeded:
         return DeadlineExceeded(
             f"{self._host.name}: the SSH connection broke while `{self._command}` was running, "
             "and its outcome is unknown",
-            "check the machine before you repeat the command",
+            f"check on {self._host.name} whether the interrupted command took effect before you repeat it",
         )
 
 
@@ -222,5 +223,7 @@ def _overlap(data: bytes, word: bytes) -> int:
 def joined(arguments: Sequence[str]) -> tuple[str, ...]:
     """The command that was given as a list. Raises UsageError for one text, which would need a shell to take apart."""
     if isinstance(arguments, str):
-        raise UsageError("a command must be a list of arguments, not a string", "for a shell: ['sh', '-c', TEXT]")
+        raise UsageError(
+            "a command must be a list of arguments, not a string", "to run a shell command, write ['sh', '-c', TEXT]"
+        )
     return tuple(arguments)

@@ -124,7 +124,7 @@ class SshConnection:
             )
         return Unreachable(
             f"{self.host.name}: no SSH connection to {place}{way}: {reason}",
-            "check that an SSH server is running at that address",
+            f"check that an SSH server is running at {place}",
         )
 
     # -- logging in --------------------------------------------------------------------------------------------------
@@ -150,7 +150,7 @@ class SshConnection:
             more = self._transport.auth_publickey(self.host.login_name, key)
         except paramiko.BadAuthenticationType as error:
             methods = ", ".join(error.allowed_types)
-            raise self._refused(f"the server accepts login by {methods}, but not by public key") from None
+            raise self._refused(f"the SSH server accepts login by {methods}, but not by public key") from None
         except paramiko.AuthenticationException:
             return False
         except (paramiko.SSHException, EOFError, OSError) as error:
@@ -158,14 +158,14 @@ class SshConnection:
                 raise self._unreachable(error) from None
             return False
         if more:
-            raise self._refused(f"the server accepted the key, but also requires login by {', '.join(more)}")
+            raise self._refused(f"the SSH server accepted the key, but also requires login by {', '.join(more)}")
         self._transport.set_keepalive(_KEEPALIVE_S)
         return True
 
     def _refused(self, reason: str) -> AccessDenied:
         return AccessDenied(
             f"{self.host.name}: cannot log in as {self.host.login_name} at {self.host.host}: {reason}",
-            "name the key file with `key:` in the inventory, or add the key to the agent with ssh-add",
+            "name the SSH key file with `key:` in the inventory, or add the key to the SSH agent with ssh-add",
         )
 
 

@@ -52,7 +52,7 @@ def _probe(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> tuple[
         if isinstance(event, RemoteDone) and not event.code:
             pid, listening = json.loads(event.stdout)
             return pid, listening
-    raise OperationFailed(f"{host.name}: cannot read the state of service {host.service}")
+    raise OperationFailed(f"{host.name}: cannot read the state of systemd unit {host.service}")
 
 
 def refuse_taken_ports(nodes: RemoteNodes, host: RemoteHost, listeners: Listeners) -> None:
@@ -62,7 +62,7 @@ def refuse_taken_ports(nodes: RemoteNodes, host: RemoteHost, listeners: Listener
         if pid == "0" and name in listening:
             raise OperationFailed(
                 f"{host.name}: another process listens at {address}:{port}, the address of listener {name}",
-                "stop that process, or give the node other `listeners` in the inventory",
+                f"stop the process that uses port {port}, or give the node other `listeners` in the inventory",
             )
 
 
@@ -77,7 +77,7 @@ def wait_until_listening(
     deadline.renew()
     deadline.extend(_LISTEN_TIMEOUT_S)
     watch, backoff = deadline.at_most(0 if closed else _UNCHECKED_WATCH_S), Backoff()
-    hint = f"see `logctl node logs {host.name}`"
+    hint = f"read the node's log with `logctl node logs {host.name}`"
     while True:
         pid, listening = _probe(nodes, host, closed)
         if pid == "0" or pid != first_pid:

@@ -138,7 +138,7 @@ class InstallNodes(NamedTuple):
             raise OperationFailed(
                 f"{self.executable.path} cannot run on {host.name}: Python there needs extension modules of type "
                 f"{seen['suffix']}, but the executable was built with type {built_for}",
-                "build the executable with the same minor version of Python on the same platform",
+                f"build the logctl executable with the platform and the Python minor version of {host.name}",
             )
         settings, unit = _settings_file(node), self._unit_file(node, seen["python"])
         after = {"executable": self.executable.digest, "service": "active"}
@@ -146,7 +146,7 @@ class InstallNodes(NamedTuple):
             if seen[key] != (None if text is None else digest_of(file_bytes(text))):
                 raise StalePlan(
                     f"{host.name}: {file.path} changed while logctl was reading it",
-                    "repeat the command when nothing else is editing the file",
+                    f"repeat the command when nothing else is editing {file.path}",
                 )
             after[key] = digest_of(file_bytes(file.text))
         for name in (*settings.edits, *unit.edits):
@@ -292,7 +292,7 @@ def _handover(node: PlannedNode, unit: _PlannedFile, run_as: str) -> dict[str, A
             if run_as not in (owner := node.machine.owners.get(path, run_as), "root"):
                 raise OperationFailed(
                     f"the data in {path} on {host.name} belongs to user {owner}, but the node would run as {run_as}",
-                    f"add --run-as {owner}, or change the owner of the data",
+                    f"add --run-as {owner}, or make {run_as} the owner of the files in {path}",
                 )
         return None
     if (user := unit.present.get("User", "root")) == run_as:

@@ -95,7 +95,7 @@ class InstallRequest(NamedTuple):
         if both := sorted(settings.keys() & with_synonyms(self.unset)):
             raise UsageError(
                 f"{both[0]} is both set in {self.config} and removed with --unset",
-                "remove the setting from the file or from --unset",
+                f"remove {both[0]} from the --config file or from --unset",
             )
         return settings
 
@@ -116,7 +116,7 @@ def _refuse_incomplete(chosen: Sequence[RemoteHost], members: Sequence[RemoteHos
         if host.node_id is None:
             raise UsageError(
                 f"{host.name} has no node_id in the inventory of context {context.name}",
-                "add node_id to the machine's entry",
+                "add node_id to the machine's entry in the inventory",
             )
         if len(names := [other.name for other in members if other.node_id == host.node_id]) > 1:
             raise UsageError(f"{' and '.join(names)} have the same node_id {host.node_id}", "give each node its own id")
@@ -201,7 +201,8 @@ class _Site:
         if is_formatted and not self.security.login.exists() and (is_new or not trusted):
             raise UsageError(
                 f"the cluster is formatted already, but the password of user {ADMIN} is not in {self.security.login}",
-                "copy that file from the machine that installed the cluster; --secure cannot secure existing data",
+                f"copy {self.security.login} from the machine that installed the cluster; "
+                "--secure cannot secure a cluster that is already formatted",
             )
 
     def _check_protection(self, host: RemoteHost, settings: Settings) -> None:

@@ -83,4 +83,4 @@ def _succeeds(nodes: RemoteNodes, name: str, command: list[str]) -> bool:
 
 
 def _failure(name: str, problem: str) -> OperationFailed:
-    return OperationFailed(f"the node on {name} {problem}", f"see `logctl node logs {name}`")
+    return OperationFailed(f"the node on {name} {problem}", f"read the node's log with `logctl node logs {name}`")

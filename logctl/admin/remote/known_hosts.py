@@ -79,14 +79,14 @@ class KnownHosts:
         for entry in known:
             if entry.revoked and entry.key == shown:
                 raise HostKeyChanged(
-                    f"{label}: the host key {shown} is revoked in {entry.place}", "give the machine a new host key"
+                    f"{label}: the host key {shown} is revoked in {entry.place}", "give the machine a new SSH host key"
                 )
         valid = [entry for entry in known if not entry.revoked]
         if any(entry.key == shown for entry in valid):
             return
         if not valid:
             raise HostKeyUnknown(
-                f"{label}: the host key is not known: {shown}",
+                f"{label}: the SSH host key is not known: {shown}",
                 "run `logctl node ssh-check` to verify and record the host key",
             )
         raise _changed(label, _name(host, port), shown, valid)

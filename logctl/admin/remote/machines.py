@@ -212,7 +212,7 @@ def answer_of(done: RemoteDone, host: RemoteHost) -> dict[str, Any]:
     if done.cut:
         raise OperationFailed(
             f"{done.host}: the node's settings file and systemd unit are too large to read (over 1 MiB)",
-            f"check the files in {host.home}",
+            f"check the size of the node's settings file and systemd unit in {host.home}",
         )
     answer: dict[str, Any] = json.loads(done.stdout)
     return answer
@@ -231,7 +231,7 @@ def install(
     if digest_of(data) != arguments["digest"]:
         raise StalePlan(
             f"the executable {arguments['source']} has changed since the installation was planned",
-            "run `logctl node install` again to plan with the current file",
+            "run `logctl node install` again to plan with the current executable",
         )
     return {} if dry else _install(cluster, name, data, arguments, deadline)
 
@@ -407,7 +407,7 @@ def uninstall(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
         words = [host.service, places.keystore, places.truststore, *files]
         run_script(nodes, host, _TAKE_DOWN, words, "the node could not be removed")
     deadline.renew()
-    return _outcome(name, f"removed the node from {name}; its data stays")
+    return _outcome(name, f"removed the node from machine {name}; the node's data stays on the machine")
 
 
 def _outcome(name: str, sentence: str) -> ExplainedOutcomes:

@@ -72,7 +72,7 @@ class Membership(NamedTuple):
             removal = f"first remove the node from the voters: `logctl cluster quorum-remove {host.node_id}`"
             raise OperationFailed(
                 f"node {host.node_id} is a quorum voter, but {host.name} would not have the role controller",
-                "add controller to the node's roles" + ("" if self.is_static else f", or {removal}"),
+                "add `controller` to the node's roles in the inventory" + ("" if self.is_static else f", or {removal}"),
             )
         if host.node_id not in self.voters and "controller" in roles and self.is_static:
             raise OperationFailed(
@@ -105,7 +105,8 @@ def initial_voters(hosts: Sequence[RemoteHost]) -> list[RemoteHost]:
     stated = [host for host in hosts if "controller" in host.roles]
     free = sorted((host for host in hosts if not host.roles), key=lambda host: host.node_id or 0)
     if not stated and not free:
-        raise UsageError("no node of the inventory has the role controller", "add controller to the roles of 3 nodes")
+        hint = "add `controller` to the roles of 3 nodes in the inventory"
+        raise UsageError("no node of the inventory has the role controller", hint)
     return stated or free[: _MOST_VOTERS if len(free) >= _MOST_VOTERS else 1]
 
 
@@ -160,7 +161,7 @@ def _refuse_other_clusters(site: SiteSurvey, cluster_id: str) -> None:
         if machine.cluster_id not in (None, cluster_id):
             raise OperationFailed(
                 f"{name} has data of cluster {machine.cluster_id}, but the context has cluster_id {cluster_id}",
-                "correct cluster_id in the context, or give the node other `directories`",
+                "correct cluster_id in the context, or list other log directories in the node's `directories`",
             )
 
 
@@ -174,8 +175,8 @@ def _unstarted(site: SiteSurvey, planned: Membership, cluster_id: str) -> Member
             raise OperationFailed(
                 f"{name} was installed with the quorum voters {servers}, but the inventory now gives the voters "
                 f"{','.join(planned.voters.values())}",
-                f"keep the original voters in the inventory until cluster {cluster_id} runs, or empty the node's "
-                "folder and log directories",
+                f"keep the original quorum voters in the inventory until cluster {cluster_id} runs, or empty the "
+                f"installation folder and log directories of the node on {name}",
             )
     return planned
 
@@ -201,7 +202,7 @@ def _unasked(error: LogctlError, with_records: Sequence[str], site: SiteSurvey) 
     elif site.failures:
         name, failure = next(iter(site.failures.items()))
         reason = f"{name} cannot be checked for data of the cluster ({failure.message})"
-        hint = f"make {name} reachable, or take its node_id out of the inventory"
+        hint = f"make machine {name} reachable over SSH, or remove its node_id from the inventory"
     else:
         reason = "a cluster may already run at the context's bootstrap address"
     message = f"no node was installed: {reason}, and the cluster's voters cannot be read: {error.message}"

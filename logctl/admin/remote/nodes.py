@@ -106,7 +106,7 @@ class RemoteNodes:
         warn: Callable[[str], None] = lambda message: None,
     ) -> None:
         if at_once < 1:
-            raise UsageError(f"{at_once} is not a valid number of parallel hosts", "give a number of 1 or more")
+            raise UsageError(f"{at_once} is not a valid number of parallel hosts", "allow at least 1 host at a time")
         self.hosts = MappingProxyType(dict(hosts))
         self.known_hosts = known_hosts or KnownHosts()
         self._ask = ask

@@ -157,7 +157,7 @@ class ProgramChoice(NamedTuple):
                 raise OperationFailed(
                     f"{self.executable.path} cannot run on {host.name}: Python there needs extension modules of type "
                     f"{installed.suffix}, but the executable was built with type {self.executable.suffix}",
-                    "build the executable with the same minor version of Python on the same platform",
+                    f"build the logctl executable with the platform and the Python minor version of {host.name}",
                 )
         if self.engine not in (None, flags.engine):
             flags = EngineFlags("apache", None, True) if self.engine == "apache" else EngineFlags()
@@ -165,7 +165,10 @@ class ProgramChoice(NamedTuple):
                 hint = "unpack Apache Kafka on each machine, and name its folder with --kafka-home DIR"
                 raise UsageError(f"{host.name} would run Apache Kafka, but --kafka-home was not given", hint)
         if self.kafka_home is not None and flags.engine != "apache":
-            hint = "name only nodes that run Apache Kafka, or use `logctl node switch-engine`"
+            hint = (
+                "with --kafka-home, name only nodes that run Apache Kafka; "
+                "`logctl node switch-engine` changes a node's broker engine"
+            )
             raise UsageError(f"--kafka-home does not apply to {host.name}, which runs logctl's engine", hint)
         return NodeProgram(digest, flags._replace(kafka_home=self.kafka_home or flags.kafka_home))
 
@@ -282,7 +285,7 @@ class _ReplacedService(RemoteService):
         if installed.program != self._wanted or not installed.is_running:
             raise OperationFailed(
                 f"{self.host.name}: the restarted node does not run {self._wanted}",
-                f"check the unit with `systemctl cat {self.host.service}` on the machine",
+                f"check the node's systemd unit with `systemctl cat {self.host.service}` on the machine",
             )
 
     def _restart_with(self, program: NodeProgram, data: bytes | None, deadline: Deadline) -> None:
@@ -317,11 +320,11 @@ def replace_program(
     try:
         data = None if source is None else read_file(source, ARTIFACT_MAX_BYTES)
     except OSError as error:
-        hint = "check that the file exists and is readable, and run `logctl node upgrade` again"
+        hint = "check that the new executable exists and is readable, and run `logctl node upgrade` again"
         raise UsageError(f"the new executable {source} cannot be read: {error.strerror}", hint) from None
     if data is not None and digest_of(data) != wanted.executable:
         message = f"the new executable {source} has changed since the upgrade was planned"
-        raise StalePlan(message, "run `logctl node upgrade` again")
+        raise StalePlan(message, "run `logctl node upgrade` again to plan the upgrade with the changed executable")
     return {} if dry else _replacing(cluster, wanted, data, arguments, deadline)
 
 

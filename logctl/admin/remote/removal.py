@@ -52,7 +52,7 @@ class _Members(NamedTuple):
                 f"run `logctl node decommission {node_id} --drain` first",
             )
         if isinstance(self.quorum, LogctlError):
-            hint = "start a majority of the voters, or stop all nodes"
+            hint = "start a majority of the metadata quorum's voters, or stop all nodes before you remove any"
             raise Declined(f"{refused}: the list of quorum voters cannot be read: {self.quorum.message}", hint)
 
 

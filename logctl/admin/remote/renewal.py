@@ -106,7 +106,10 @@ class RenewalRequest(NamedTuple):
         try:
             return RestartServices(inventory_nodes(session, names, self.options))
         except (Unreachable, DeadlineExceeded, AccessDenied) as error:
-            error.hint = "if the certificates have expired, renew them with --no-restart, and restart each service"
+            error.hint = (
+                "if the nodes' certificates have expired, run `logctl node renew-certificates --no-restart`, "
+                "then restart each node's systemd unit"
+            )
             raise
 
 
@@ -245,7 +248,8 @@ def verify(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
                 subject = f"listener {names} does" if len(outdated) == 1 else f"listeners {names} do"
                 raise OperationFailed(
                     f"{host.name} has a new certificate, but {subject} not present it",
-                    f"see `logctl node logs {host.name}`; `logctl node restart {host.name}` loads the certificate",
+                    f"read the node's log with `logctl node logs {host.name}`; "
+                    f"`logctl node restart {host.name}` loads the new certificate",
                 )
             backoff.pause(deadline)
     deadline.renew()

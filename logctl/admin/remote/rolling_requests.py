@@ -98,7 +98,7 @@ class EngineSwitch(NamedTuple):
         if self.kafka_home is not None:
             raise UsageError(
                 "--kafka-home applies only to nodes on other machines",
-                "for local nodes, run `logctl engine install apache --kafka-home DIR` first",
+                "before you switch local nodes to Apache Kafka, run `logctl engine install apache --kafka-home DIR`",
             )
         return SwitchLocalNodes.of(target.local(session), self.engine, session.cluster, session.deadline)
 

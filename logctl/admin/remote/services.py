@@ -33,11 +33,12 @@ def service_run(nodes: RemoteNodes, host: RemoteHost) -> str:
     """Identifies the current run of the node's service; empty while the service has no process."""
     command = ["systemctl", "show", host.service, "--property=LoadState,MainPID,InvocationID"]
     done = last_event(nodes.run([host.name], command))
-    refuse_failure(done, f"cannot read the state of service {host.service}")
+    refuse_failure(done, f"cannot read the state of systemd unit {host.service}")
     values = {name: value for name, _, value in (line.partition("=") for line in done.text.splitlines())}
     if "MainPID" not in values or values.get("LoadState") == "not-found":
         raise OperationFailed(
-            f"{host.name}: systemd has no service {host.service}", "name the node's unit as `service` in the inventory"
+            f"{host.name}: systemd has no service {host.service}",
+            "set `service` in the node's inventory entry to the name of the node's systemd unit",
         )
     return "" if values["MainPID"] == "0" else f"{values['MainPID']}-{values.get('InvocationID', '')}"
 
@@ -77,7 +78,7 @@ class RemoteService:
     def _failure(self, problem: str) -> OperationFailed:
         return OperationFailed(
             f"{self.host.name}: systemd unit {self.host.service} {problem} after its restart",
-            f"no other node was stopped; see `logctl node logs {self.host.name}`",
+            f"no other node was stopped; read the node's log with `logctl node logs {self.host.name}`",
         )
 
 
@@ -107,7 +108,7 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
     if session.context is None:
         raise UsageError(
             "managing nodes on other machines requires a context with an inventory, but no context is in use",
-            "name the context with -C; docs/remote.md describes inventories",
+            "use -C to name a context with an inventory; docs/remote.md describes inventories",
         )
     hosts = inventory(session.context)[1]
     chosen = [hosts[name] for name in select(hosts, names)]
@@ -119,7 +120,7 @@ def inventory_nodes(session: Session, names: Sequence[str], options: RollingOpti
             is_verified = verify_identity(nodes, host, runs[host.name].partition("-")[0], session.cluster.cluster_id)
             if runs[host.name] and not is_verified and host.node_id not in facts.members | facts.observers:
                 raise UsageError(
-                    f"the service on {host.name} runs, but the cluster has no node {host.node_id}",
+                    f"systemd unit {host.service} on {host.name} runs, but the cluster has no node {host.node_id}",
                     "correct the machine's node_id in the inventory, or list its log directories in `directories`, so "
                     "that logctl can read the id from meta.properties",
                 )

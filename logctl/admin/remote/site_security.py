@@ -54,8 +54,8 @@ class SiteSecurity(NamedTuple):
         if self.own_ca is None and not self.exists:
             if truststores:
                 raise UsageError(
-                    f"the cluster is secured, but its CA is not in {self.folder}",
-                    "copy that folder from the machine that installed the cluster, or name a folder with --ca",
+                    f"the cluster is secured, but its certificate authority (CA) files are not in {self.folder}",
+                    "copy the CA folder from the machine that installed the cluster, or name a CA folder with --ca",
                 )
             return
         source = Path(self.own_ca or self.folder)

@@ -122,7 +122,7 @@ def refuse_other_service(host: RemoteHost, machine: MachineSurvey) -> None:
     others = [unit for unit in UNITS.values() if unit in machine.units]
     if machine.unit_text is None and machine.cluster_id is not None and others:
         raise OperationFailed(
-            f"the node on {host.name} is installed as service {others[0]}, but the inventory names {host.service}",
+            f"the node on {host.name} is installed as systemd unit {others[0]}, but the inventory names {host.service}",
             f"add `service: {others[0]}` to the node in the inventory",
         )
 

@@ -33,7 +33,7 @@ _WRITE_TIMED_OUT: Final = (50002, 502, 504)
 _EXTRAS: Final = ("metadata", "ruleSet")
 _PAGE_SIZE: Final = 1000
 _MESSAGE_CHARACTERS: Final = 1000
-_URL_HINT: Final = "check the URL; Apicurio serves this API below /apis/ccompat/v7"
+_URL_HINT: Final = "check the schema registry URL; Apicurio serves the Confluent API below /apis/ccompat/v7"
 
 
 class RegistryRefusal(OperationFailed):

@@ -56,7 +56,7 @@ class DeleteSchemas(NamedTuple):
 
     def check(self) -> None:
         if self.version is not None and len(self.subjects) != 1:
-            raise UsageError("--version applies to one subject", "name one subject, or leave out --version")
+            raise UsageError("--version needs exactly one subject", "name one subject, or leave out --version")
         if self.version is not None and self.version < 1:
             raise UsageError(f"{self.version} is not a valid schema version", "give a version number of 1 or more")
         for subject in self.subjects:
@@ -91,7 +91,9 @@ class DeleteSchemas(NamedTuple):
         stored = [version for version in state["stored"] if self.version in (None, version)]
         if not stored and not self.if_exists:
             hint = f"the subject's versions are {listed(state['stored'], 20)}" if state["stored"] else ""
-            raise OperationFailed(f"{self._named(subject)} does not exist", hint or "add --if-exists to skip it")
+            raise OperationFailed(
+                f"{self._named(subject)} does not exist", hint or "add --if-exists to skip subjects that do not exist"
+            )
         return [version for version in stored if self.permanent or state["versions"][str(version)] == LIVE]
 
     def _note(self, snapshot: Snapshot, subject: str) -> str:
@@ -140,13 +142,18 @@ def _deletion_order(chosen: Mapping[str, list[int]], referrers: Iterable[list[An
             order.add(subject, referrer)
     if remaining:
         reasons = [f"{target} is referenced by {listed(names, 20)}" for target, names in remaining.items()]
-        hint = "delete the referring versions first; before a permanent deletion, delete them permanently too"
+        hint = (
+            "first delete the schema versions that refer to the schemas to be deleted; "
+            "if you use --permanent, delete the referring versions permanently too"
+        )
         raise OperationFailed(f"referenced schemas cannot be deleted: {'; '.join(reasons[:20])}", hint)
     try:
         return list(order.static_order())
     except CycleError as error:
         message = f"the subjects {listed(dict.fromkeys(error.args[1]))} refer to each other"
-        raise OperationFailed(message, "delete their versions one by one with --version, the newest first") from None
+        raise OperationFailed(
+            message, "delete the subjects' versions one by one with --version, the newest first"
+        ) from None
 
 
 def observe_usage(cluster: Cluster, names: tuple[str, ...], deadline: Deadline) -> ObservedStates:

@@ -28,7 +28,7 @@ MANIFEST: Final = "registry.json"
 _FORMAT_FIELD: Final = "logctl_schema_export"
 _FORMAT: Final = 1
 _NAME_CHARACTERS_MAX: Final = 120
-_HINT: Final = "`logctl schema export DIR` writes an export"
+_HINT: Final = "`logctl schema export DIR` exports the registry's schemas to a folder"
 
 OwnSettings = Mapping[str, str | None]
 
@@ -81,7 +81,10 @@ def earlier_files(folder: Path) -> set[str]:
         raise UsageError(f"{folder} is not a folder")
     if not (folder / MANIFEST).exists():
         if folder.exists() and any(folder.iterdir()):
-            raise UsageError(f"{folder} is not empty, and holds no earlier schema export", "name a new or empty folder")
+            raise UsageError(
+                f"{folder} is not empty, and holds no earlier schema export",
+                "export the schemas to a new or empty folder",
+            )
         return set()
     try:
         return {
@@ -89,7 +92,7 @@ def earlier_files(folder: Path) -> set[str]:
         }
     except (KeyError, TypeError):
         message = f"the manifest {folder / MANIFEST} of the earlier schema export is damaged"
-        raise UsageError(message, "name a new or empty folder") from None
+        raise UsageError(message, "export the schemas to a new or empty folder") from None
 
 
 def write_export(folder: Path, export: RegistryExport) -> Iterator[ExportedSubject]:
@@ -144,7 +147,7 @@ def _inside(folder: Path, file: str) -> Path:
     if not path.is_relative_to(folder):
         raise UsageError(
             f"{folder / MANIFEST}: the file {file} lies outside the export folder",
-            "correct the path in the manifest, or export the schemas again",
+            f"correct the schema file's path in {MANIFEST}, or export the schemas again",
         )
     return path
 
@@ -162,7 +165,9 @@ def read_export(folder: Path) -> RegistryExport:
     """Raises UsageError."""
     manifest, where = _manifest(folder), str(folder / MANIFEST)
     if "subjects" not in manifest:
-        raise UsageError(f"the schema export in {folder} is incomplete", "run `logctl schema export` again")
+        raise UsageError(
+            f"the schema export in {folder} is incomplete", "run `logctl schema export` again to get a complete export"
+        )
     subjects: dict[str, ExportedSubject] = {}
     position = ""
     try:

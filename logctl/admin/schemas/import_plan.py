@@ -86,8 +86,10 @@ class ExportComparison:
         if mode in READ_ONLY_MODES and (missing or COMPATIBILITY in gap.new_settings):
             conflicts.append(f"subject {subject.name} is in the read-only mode {mode}")
         if self._global_mode is None and missing:
-            hint = "register the files of the export with `logctl schema register`, which gives them new ids"
-            message = "the registry does not support the mode IMPORT, which is needed to keep schema ids and versions"
+            hint = "register the exported schema files with `logctl schema register`, which gives them new schema ids"
+            message = (
+                "the schema registry does not support the mode IMPORT, which is needed to keep schema ids and versions"
+            )
             raise OperationFailed(message, hint)
         return gap
 
@@ -133,7 +135,10 @@ def refuse_conflicts(gaps: Iterable[SubjectGap], own: frozenset[VersionKey] = fr
         conflicts += [f"{gap.subject.name}:{v} is soft-deleted in the export, but not in the registry" for v in live]
     if conflicts:
         shown = listed(["; ".join(conflicts[:_SHOWN]), *conflicts[_SHOWN:]], 1)
-        hint = "import into an empty registry, resolve the conflicts, or export only the subjects without conflicts"
+        hint = (
+            "either import into an empty schema registry, or resolve the schema conflicts, "
+            "or export only the subjects without conflicts"
+        )
         raise OperationFailed(f"the import has {counted(len(conflicts), 'conflict')}: {shown}", hint)
 
 

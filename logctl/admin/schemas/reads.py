@@ -95,7 +95,9 @@ def _schema_item(schema_id: int, source: SchemaSource) -> listing.ListedSchema:
 
 def schema_view(session: Session, subject: str | None, version: str | None, schema_id: int | None) -> View:
     if (subject is None) == (schema_id is None):
-        raise UsageError("name either a subject or --id", "see `logctl schema show --help`")
+        raise UsageError(
+            "give either a subject name or a schema id with --id", "`logctl schema show --help` lists the arguments"
+        )
     number, registry = parse_version(version or "latest"), _registry(session)
     if schema_id is not None:
         if (source := registry.schema(schema_id)) is None:
@@ -117,7 +119,9 @@ def versions_diff(session: Session, subject: str, old: str | None, new: str | No
     if old_number is None:
         old_number = max((version for version in registry.versions(subject) if version < after.version), default=None)
         if old_number is None:
-            raise OperationFailed(f"subject {subject} has only one version", "add --file FILE to compare with a file")
+            raise OperationFailed(
+                f"subject {subject} has only one version", "add --file FILE to compare the schema with a schema file"
+            )
     before = existing_version(registry, subject, old_number)
     return diff_lines(before.source, after.source, f"{subject}:{before.version}", f"{subject}:{after.version}")
 
@@ -145,7 +149,7 @@ def file_diff(
 
 def diff_view(session: Session, lines: list[str], exit_code: bool) -> View:
     if not lines:
-        session.front_end.note("the schemas are the same")
+        session.front_end.note("the two compared schemas are the same")
     view = listing.DIFF.view([{"name": line} for line in lines])
     return view._replace(lines=lines, outcome="differs" if lines and exit_code else "ok")
 

@@ -47,7 +47,7 @@ def _refuse_other_json(text: str, name: str) -> None:
         message = f"{name} looks like an Avro schema, but a .json file is read as JSON Schema"
         raise UsageError(message, "add --format avro")
     if isinstance(document, dict) and isinstance(document.get("schema"), str):
-        hint = f"save the text of its field `schema` as a file: jq -r .schema {name}"
+        hint = f"save the text of the JSON field `schema` as a schema file: jq -r .schema {name}"
         raise UsageError(f"{name} looks like a schema registry request or response, not like a schema", hint)
 
 

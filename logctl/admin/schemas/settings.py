@@ -100,9 +100,11 @@ class SetRegistrySetting(NamedTuple):
             hint = f"give one of {', '.join(allowed)}"
             raise UsageError(f"the global {self.setting} cannot be reset to a default", hint)
         if self.subjects is not None and self.value == "READONLY_OVERRIDE":
-            raise UsageError("READONLY_OVERRIDE applies only to the whole registry", "use READONLY for a subject")
+            raise UsageError(
+                "READONLY_OVERRIDE applies only to the whole registry", "to make a subject read-only, use mode READONLY"
+            )
         if self.force and self.value != IMPORT:
-            raise UsageError("--force applies only to the mode IMPORT")
+            raise UsageError("--force applies only when the schema registry mode is set to IMPORT")
         for subject in self.subjects or ():
             check_subject(subject)
 

@@ -126,7 +126,8 @@ def judge_files(
     """The earlier files count as versions 1, 2, ... `references`: name -> file, each after those that it needs.
     Raises UsageError."""
     if [path, *earlier, *references.values()].count("-") > 1:
-        raise UsageError("'-' (stdin) is given for more than one schema file", "give the other schemas as paths")
+        hint = "read at most one schema from stdin, and give the other schemas as file paths"
+        raise UsageError("'-' (stdin) is given for more than one schema file", hint)
     source = read_schema(path, format_name)
     imported: list[tuple[str, Schema]] = []
     for name, file in references.items():

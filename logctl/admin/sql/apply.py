@@ -22,7 +22,7 @@ class ApplyStatements(NamedTuple):
 
     def check(self) -> None:
         if (self.text is None) == (self.file is None):
-            raise UsageError("give either a SQL statement or --file", "see `logctl query apply --help`")
+            raise UsageError("give either a SQL statement or --file", "`logctl query apply --help` lists the arguments")
 
     def resolve(self, session: Session) -> Operation:
         require_sql_packages()
@@ -47,9 +47,11 @@ class ApplyStatements(NamedTuple):
                 creations.append(CreateStatement(text, statement, options, place))
             else:
                 refusal = "`query apply` takes CREATE, INSERT INTO ... SELECT and SET, or a single DROP"
-                raise UsageError(": ".join(filter(None, (place, refusal))), "run other statements with `logctl sql`")
+                raise UsageError(
+                    ": ".join(filter(None, (place, refusal))), "run statements such as SELECT or SHOW with `logctl sql`"
+                )
         if not creations:
-            raise UsageError("there is no statement to apply", "give a CREATE statement or INSERT INTO ... SELECT")
+            raise UsageError("there is no SQL statement to apply", "give a CREATE statement or INSERT INTO ... SELECT")
         return CreateDefinitions(tuple(creations)).resolve(session)
 
     def _place(self, line: int, count: int) -> str:

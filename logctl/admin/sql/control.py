@@ -67,7 +67,8 @@ def _topic_deletion(session: Session, relation: SqlRelation, definitions: SqlDef
     others = [label(other) for other in definitions.relations.values() if other.topic == name and other != relation]
     if others:
         raise OperationFailed(
-            f"cannot delete topic {name}, which is also the topic of {listed(others)}", "leave out DELETE TOPIC"
+            f"cannot delete topic {name}, which is also the topic of {listed(others)}",
+            "leave DELETE TOPIC out of the DROP statement",
         )
     if (topic := new_queries.find_topic(session, name)) is None:
         return Plan("", warnings=(f"topic {name} has been deleted already",))
@@ -107,7 +108,7 @@ class PauseQueries(NamedTuple):
         if self.is_paused and (of_flink := [query.id for query in queries if query.engine == "flink"]):
             raise UsageError(
                 f"Flink cannot pause a query, and these queries run on Flink: {listed(of_flink)}",
-                "name only queries that do not run on Flink"
+                "pause only queries that do not run on Flink"
             )
         due = [query for query in queries if query.is_paused != self.is_paused]
         state = "already paused" if self.is_paused else "not paused"
@@ -199,7 +200,7 @@ class RestartQuery(NamedTuple):
                 raise UsageError(
                     f"query {query.id} cannot restart from its committed offsets: "
                     "the offsets that a Flink job commits may be behind its results, so records could be read twice",
-                    "use --from earliest or --from latest",
+                    "restart the query with --from earliest or --from latest",
                 )
             return
         status = read_statuses(session.cluster, session.deadline).get(query.id)

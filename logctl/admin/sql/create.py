@@ -56,8 +56,8 @@ class CreateDefinitions(NamedTuple):
         for _, statement, options, _ in self.statements:
             if options.strict and not isinstance(statement, CreateRelation):
                 raise UsageError(
-                    "--strict does not apply to a continuous query, which counts unreadable records and goes on",
-                    "leave out --strict; `logctl query describe` shows the count",
+                    "--strict does not apply to a continuous query, which counts and skips unreadable records",
+                    "leave out --strict; `logctl query describe` shows the number of unreadable records",
                 )
 
     def resolve(self, session: Session) -> PlannedStatement:
@@ -142,7 +142,7 @@ class _DefinitionDraft:
         kept = f"{label(existing)} keeps its existing columns"
         try:
             if declared_relation(statement, registry_schemas(self._session)) != existing:
-                advice = f"to use that schema, DROP and CREATE the {existing.kind.lower()}"
+                advice = f"to use the latest schema, DROP and CREATE the {existing.kind.lower()}"
                 self._warnings.append(f"{kept}, which differ from the latest schema in the registry; {advice}")
         except UsageError as error:
             self._warnings.append(f"{kept}, which cannot be compared with the latest schema: {error.message}")
@@ -183,7 +183,7 @@ class _DefinitionDraft:
             difference = "and no query writes to it" if lacks_query else "with another definition"
             raise OperationFailed(
                 f"{label(existing)} already exists, {difference}",
-                f"compare with DESCRIBE EXTENDED; to replace the {existing.kind.lower()}, DROP it first",
+                f"DESCRIBE EXTENDED shows the existing definition; to replace {label(existing)}, DROP it first",
             )
         self._notes.append(f"{label(existing)} already exists")
         if not is_same:
@@ -245,9 +245,11 @@ class _DefinitionDraft:
             is_flink = query.engine == "flink"
             if state == "failed" or (is_flink and state in (UNASSIGNED, "waiting")):
                 sentence = f"query {query.id} exists, but does not run: {problem}"
-                self._object(sentence, advice or "see `logctl query list`", is_tolerant or not is_flink)
+                self._object(
+                    sentence, advice or "`logctl query list` shows the state of each query", is_tolerant or not is_flink
+                )
             elif is_flink and state == "unknown":
-                self._warnings.append(f"query {query.id} exists, but its state is unknown: {problem}")
+                self._warnings.append(f"query {query.id} exists, but whether it is running is unknown: {problem}")
 
     def _object(self, problem: str, advice: str, is_warning: bool) -> None:
         if not is_warning:
@@ -324,7 +326,8 @@ class _DefinitionDraft:
         """Whether the relation's topic is there. Raises OperationFailed if the topic contradicts the statement."""
         shape = self._shape(relation.topic)
         if shape is not None and (difference := _difference(relation.topic, shape, properties)):
-            raise OperationFailed(difference, "leave out PARTITIONS and REPLICAS, or name another topic")
+            hint = "remove PARTITIONS and REPLICAS from the CREATE statement, or name another topic in KAFKA_TOPIC"
+            raise OperationFailed(difference, hint)
         return shape is not None
 
     def _refuse_missing_topic(self, name: str) -> None:

@@ -18,7 +18,7 @@ from logctl.errors import DeadlineExceeded, LogctlError, StalePlan, Unreachable
 from logctl.sql.definitions import DEFINITIONS_TOPIC, QueryDefinition, SqlDefinitions, query_from, query_record
 
 _NEW_TOPIC_WAIT_S: Final = 3.0
-_REPEAT: Final = "check the streams, tables and queries with SHOW, and repeat the command"
+_REPEAT: Final = "check the SQL definitions with SHOW STREAMS, SHOW TABLES or SHOW QUERIES, and repeat the command"
 
 
 def _done(sentences: Mapping[Resource, str]) -> Outcomes:

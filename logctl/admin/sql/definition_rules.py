@@ -102,7 +102,7 @@ def _additions(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[De
 
 
 def _stale(event: str) -> StalePlan:
-    hint = "check the streams, tables and queries with SHOW, and repeat the command"
+    hint = "check the definitions with SHOW STREAMS, SHOW TABLES and SHOW QUERIES, then repeat the command"
     return StalePlan(f"{event} since the plan was made", hint)
 
 
@@ -158,7 +158,7 @@ def _check_query(definitions: SqlDefinitions, query: QueryDefinition) -> None:
         if "TABLE" in (other.sink.kind, query.sink.kind):
             raise OperationFailed(
                 f"query {other.id} writes to topic {query.sink.topic}, and only one query may write to a table's topic",
-                "name another topic with KAFKA_TOPIC",
+                "name another result topic for the new query with the KAFKA_TOPIC property",
             )
 
 
@@ -192,7 +192,7 @@ def find_relation(definitions: SqlDefinitions, name: str) -> SqlRelation:
     near = [other for other in definitions.relations if other.upper() == name.upper()]
     near = near or near_names(name, definitions.relations)
     spellings = (other if other.isupper() and other.isidentifier() else f"`{other}`" for other in near)
-    hint = f"did you mean {' or '.join(spellings)}?" if near else "see SHOW STREAMS and SHOW TABLES"
+    hint = f"did you mean {' or '.join(spellings)}?" if near else "run SHOW STREAMS or SHOW TABLES to list the names"
     raise OperationFailed(f"there is no stream or table {name}", hint)
 
 
@@ -204,5 +204,5 @@ def find_queries(definitions: SqlDefinitions, word: str) -> list[QueryDefinition
         if found := [definitions.queries[name]] if name in definitions.queries else definitions.writers_of(name):
             return found
     near = near_names(word.upper(), [*definitions.queries, *(q.sink.name for q in definitions.queries.values())])
-    hint = f"did you mean {' or '.join(dict.fromkeys(near))}?" if near else "see `logctl query list`"
+    hint = f"did you mean {' or '.join(dict.fromkeys(near))}?" if near else "`logctl query list` lists the queries"
     raise OperationFailed(f"no query has the id {word} or writes to a stream or table of that name", hint)

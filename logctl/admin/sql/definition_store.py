@@ -99,7 +99,7 @@ def _attempt(cluster: Cluster, deadline: Deadline, decide: Callable[[SqlDefiniti
     if not _becomes_readable(cluster, writer.write([(_FENCE_KEY, None)]), deadline):
         raise OperationFailed(
             f"the end of topic {DEFINITIONS_TOPIC} did not become readable {deadline.limit}",
-            "an open transaction may block the topic: see `logctl txn list`",
+            f"an open transaction may block topic {DEFINITIONS_TOPIC}: `logctl txn list` lists the transactions",
         )
     if records := decide(read_definitions(cluster, deadline)):
         _becomes_readable(cluster, writer.write(records), deadline)

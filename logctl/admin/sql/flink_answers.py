@@ -139,7 +139,7 @@ class _FlinkRun:
         """Flink waits for a deleted topic, and goes on with another topic of the same name."""
         current = CurrentTopics(self._session.cluster, self._topics, Deadline(self._timeout_s))
         if lost := current.first_lost(self._topics, self._topic_ids):
-            raise OperationFailed(lost.problem("input"), "repeat the statement when the topic holds records again")
+            raise OperationFailed(lost.problem("input"), f"repeat the statement when topic {lost.name} holds records")
 
     def _is_cancelled(self) -> bool:
         return self._cancelled is not None and self._cancelled.is_set()

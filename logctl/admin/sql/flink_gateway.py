@@ -98,7 +98,7 @@ class FlinkOperation:
             if deadline.left_s < 2 * _POLL_S:
                 raise DeadlineExceeded(
                     f"Flink did not finish a statement {deadline.limit}",
-                    "see `logctl query list` for the outcome, and allow more time with --timeout",
+                    "run `logctl query list` to see the state of the queries, and allow more time with --timeout",
                 )
 
 
@@ -176,7 +176,7 @@ def gateway_of(cluster: Cluster, deadline: Deadline) -> JsonService:
     if len(service.urls) > 1:
         raise UsageError(
             f"several Flink SQL gateway URLs are configured: {', '.join(service.urls)}",
-            "give one URL: a session exists only on the gateway that opened it",
+            "give only one Flink SQL gateway URL: a session exists only on the gateway that opened it",
         )
     return service
 

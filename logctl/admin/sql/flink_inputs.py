@@ -36,7 +36,7 @@ def flink_connection(cluster: Cluster, gateway_url: str) -> FlinkConnection:
     if connection.has_secrets and parts.scheme != "https" and not is_loopback(parts.hostname or ""):
         raise UsageError(
             f"Flink needs the Kafka login, and the SQL gateway at {gateway_url} would receive it unencrypted",
-            "put a TLS proxy in front of the gateway, or reach the gateway through a tunnel to localhost",
+            "put a TLS proxy in front of the Flink SQL gateway, or reach the gateway through a tunnel to localhost",
         )
     return connection
 

@@ -79,7 +79,7 @@ def _evaluated(statement: InsertValues, relation: SqlRelation) -> Iterator[duckd
             database.execute(f"CREATE TABLE {_TABLE} AS {select}")
         except duckdb.Error as error:
             reason = str(error).partition("\n")[0]
-            hint = "DESCRIBE shows the column types"
+            hint = f"run DESCRIBE on {label(relation)} to see its column types"
             raise UsageError(f"the values do not fit {label(relation)}: {reason}", hint) from None
         yield database
 

@@ -65,7 +65,8 @@ def refuse_copy_under_masks(session: Session, options: SqlOptions) -> None:
     if masking_rules(session, options):
         raise Declined(
             "cannot start a continuous query while masking rules apply: its result topic would hold unmasked values",
-            "use a context without masking rules; SELECT ... EMIT CHANGES shows masked results",
+            "start the continuous query in a context without masking rules, or view masked results with "
+            "SELECT ... EMIT CHANGES",
         )
 
 

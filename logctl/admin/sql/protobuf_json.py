@@ -48,11 +48,11 @@ class ProtobufDocuments:
             document, size = self._document(message), message.ByteSize()
         except Exception as error:  # the library's errors have no common class
             name = message_class.DESCRIPTOR.full_name
-            raise ValueError(f"the data does not match the Protobuf message {name}: {shortened(str(error))}") from None
+            raise ValueError(f"the record does not fit the Protobuf message {name}: {shortened(str(error))}") from None
         message.DiscardUnknownFields()
         if message.ByteSize() != size:
             name = message.DESCRIPTOR.full_name
-            raise ValueError(f"the data has fields that the Protobuf message {name} does not define")
+            raise ValueError(f"the record's key or value has fields that the Protobuf message {name} does not define")
         self.seen[message.DESCRIPTOR] = None
         return _json(document)
 

@@ -112,7 +112,9 @@ class _PushRun:
                 limit = None if limit is None else limit - len(rows)
                 yield rows
         except duckdb.OutOfMemoryException:
-            raise OperationFailed("the query's state exceeds the memory limit", "raise --memory") from None
+            raise OperationFailed(
+                "the query's state exceeds the memory limit", "raise the query's memory limit with --memory"
+            ) from None
         except duckdb.Error as error:
             raise OperationFailed(f"the query has failed: {str(error).partition(chr(10))[0]}") from None
         finally:

@@ -23,7 +23,9 @@ class ListedQuery(TypedDict):
     lag: Annotated[int | None, "number of offsets in the input topics that the query has not read yet"]
     records_per_s: float | None
     late: Annotated[int | None, "number of records that came after their window's grace period"]
-    unreadable: Annotated[int | None, "number of records that did not fit the declared format and columns"]
+    unreadable: Annotated[
+        int | None, "number of the query's input records that did not fit the declared format and columns"
+    ]
     failed_rows: Annotated[int | None, "number of rows for which an expression of the query failed"]
     problem: Annotated[str | None, "why the query does not run, or why it drops new records as late"]
 

@@ -105,7 +105,7 @@ def _job_condition(query: QueryDefinition, job: FlinkJob | None) -> QueryConditi
     state = _FLINK_STATES.get(job.state, UNASSIGNED if job.has_ended else "starting")
     if state in ("running", "starting"):
         return QueryCondition(state, instance=f"Flink job {job.id}")
-    advice = "see Flink's log for the cause" + (f"; {restart}" if job.has_ended else "")
+    advice = "see Flink's log for why the query's job is not running" + (f"; {restart}" if job.has_ended else "")
     return QueryCondition(state, f"the Flink job is {job.state}", advice, f"Flink job {job.id}")
 
 

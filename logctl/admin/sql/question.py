@@ -115,7 +115,7 @@ def _sources(
             if not {table.name, os.path.abspath(table.name)} & set(reads.options.allowed_files):
                 raise UsageError(
                     f"a query may read only files given with --allow-file, and {table.name!r} was not given",
-                    "name the file with --allow-file; write the name of a topic in double quotes",
+                    "to query a file, name it with --allow-file; to query a topic, write its name in double quotes",
                 )
             continue
         if not table.function and (relation := declared(table.name)) is not None:

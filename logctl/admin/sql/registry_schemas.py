@@ -121,7 +121,7 @@ class _RegistrySchemas:
             except ValueError as error:
                 rows[row], errors[row] = None, str(error)
             except RecursionError:
-                rows[row], errors[row] = None, "the key or value is nested too deeply"
+                rows[row], errors[row] = None, "the record's key or value is nested too deeply to decode"
         return DecodedColumn(payloads.from_list(rows) if by_header or at_once else payloads, errors)
 
     def _at_once(self, payloads: BinaryColumn) -> BinaryColumn | None:
@@ -172,7 +172,7 @@ class _RegistrySchemas:
         if latest is not None and latest.has_rules:
             raise OperationFailed(
                 f"the schema of subject {subject} has rules, such as field encryption, that logctl SQL cannot apply",
-                "write to another topic",
+                "write the rows to a topic whose schema has no Schema Registry rules",
             )
         if latest is not None and latest.schema_type == schema_type and not _has_text(latest, source.text):
             root = with_types(_root_type(latest), DECLARED_TYPES)

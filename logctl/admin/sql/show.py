@@ -106,7 +106,7 @@ def describe(session: Session, statement: DescribeStatement, options: SqlOptions
         from logctl.admin.sql.question import columns_of
 
         columns = columns_of(session, statement.written_name, options)
-        notice = f"{statement.written_name} is a topic, not a stream or table; SELECT can read the listed columns"
+        notice = f"{statement.written_name} is a topic, not a stream or table; SELECT can still read its columns"
         return _answer(_texts("name", "type", "role"), ((name, kind, None) for name, kind, _ in columns), [notice])
     try:
         relation = find_relation(definitions, statement.name)

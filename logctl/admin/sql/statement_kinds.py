@@ -15,7 +15,10 @@ def single_statement(text: str) -> str:
     """The statement without its semicolon. Raises UsageError for a script, and for SET, which needs a script."""
     statements = split_statements(text)
     if len(statements) != 1:
-        raise UsageError(f"expected one statement, but found {len(statements)}", "run a script with `logctl sql -f`")
+        raise UsageError(
+            f"expected one SQL statement, but found {len(statements)}",
+            "to run several SQL statements, put them in a file and run `logctl sql -f FILE`",
+        )
     if _first_word(statements[0].text) in _SETTING_WORDS:
         raise UsageError("SET and UNSET work only in `logctl sql` or in a script, where they apply to later statements")
     return statements[0].text

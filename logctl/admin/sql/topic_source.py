@@ -72,7 +72,7 @@ def unreadable_failure(topic: str, unreadable: RecordCount) -> OperationFailed:
     partition, offset, reason = unreadable.first
     return OperationFailed(
         f"topic {topic}: the record in partition {partition} at offset {offset} could not be read: {reason}",
-        "leave out --strict to count unreadable records and go on",
+        "leave out --strict to let the query count unreadable records and continue",
     )
 
 

@@ -228,7 +228,7 @@ def _refuse_conflicts(declared: Declared) -> None:
             twice = f"declared twice; first in {before.where}"
             if before.owner != item.owner:
                 twice = f"claimed by two owners: {before.owner} ({before.where}) and {item.owner}"
-            raise UsageError(f"{item.where}: {item} is {twice}", "keep only one of the declarations")
+            raise UsageError(f"{item.where}: {item} is {twice}", f"declare {item} only once")
         thing, owner = thing_of(item.wanted), owners[item.owner]
         if owner.limits(item.kind) and not owner.covers(item.kind, thing):
             raise UsageError(
@@ -239,7 +239,8 @@ def _refuse_conflicts(declared: Declared) -> None:
             if other != item.owner:
                 raise UsageError(
                     f"{item.where}: {item} is claimed by two owners: {item.owner}, and {other} whose scope covers it",
-                    f"narrow `scope.{item.kind}` of owner {other}, or move the declaration to a file of that owner",
+                    f"narrow `scope.{item.kind}` of owner {other}, "
+                    f"or move the declaration of {item} to a file of that owner",
                 )
 
 
@@ -258,7 +259,7 @@ def _rule_pattern(value: Value) -> RulePattern:
         return RulePattern(value.text())
     fields = value.fields(RulePattern._fields)
     if not fields:
-        raise value.wrong("the ACL pattern is empty", "write '*' to match every ACL")
+        raise value.wrong("the ACL pattern is empty", "write '*' as the ACL pattern to match every ACL")
     return RulePattern(**{name: one.text() for name, one in fields.items()})
 
 
@@ -288,7 +289,7 @@ def _rules(value: Value) -> list[Rule]:
     fields = value.fields((*Rule._fields, "name"), required=("principal", "resource_type", "operation"))
     kind = _word(fields["resource_type"], "resource type")
     if kind != "cluster" and "resource_name" not in fields:
-        raise value.wrong("resource_name is missing", "give a resource name, or '*' for any name")
+        raise value.wrong("resource_name is missing", "set the ACL's resource_name to a name, or to '*' for any name")
     name = fields["resource_name"].text() if "resource_name" in fields else CLUSTER_NAME
     pattern = _word(fields["pattern_type"], "pattern type") if "pattern_type" in fields else None
     if pattern is None:
@@ -379,6 +380,6 @@ def read_quotas(path: str) -> list[Quota]:
 def _entries(path: str, kind: str) -> Iterator[Value]:
     documents = read_documents(path)
     if not documents:
-        raise UsageError(f"{path}: the file is empty", f"add the key `{kind}:` with a list of entries to the file")
+        raise UsageError(f"{path}: the file is empty", f"add the YAML key `{kind}:` with a list of {kind} to {path}")
     for document in documents:
         yield from document.fields((*_FIELDS, *_OF_A_LISTING), required=(kind,))[kind].each()

@@ -63,7 +63,7 @@ def read_subject(value: Value) -> list[DeclaredSubject]:
     level = _level(fields["compatibility"]) if "compatibility" in fields else None
     has_schema = "file" in fields or "schema" in fields
     if "file" in fields and "schema" in fields:
-        raise value.wrong("the fields `file` and `schema` cannot both be given")
+        raise value.wrong("a subject cannot have both the fields `file` and `schema`")
     if not has_schema and (level is None or "format" in fields or "references" in fields):
         raise value.wrong("the subject needs the field `file` or `schema`")
     origin = fields["file"].text() if "file" in fields else f"the schema of {value.where}"
@@ -76,7 +76,7 @@ def _source(value: Value, fields: Mapping[str, Value]) -> SchemaSource:
 
     schema_type = fields["format"].text().upper() if "format" in fields else None
     if schema_type not in (*EXTENSIONS, None) or (schema_type is None and "schema" in fields):
-        raise fields.get("format", value).wrong("format must be avro, json or protobuf")
+        raise fields.get("format", value).wrong("the schema's `format` must be avro, json or protobuf")
     targets = {name: target.text() for name, target in _pairs(fields.get("references")).items()}
     text = (fields.get("schema") or fields["file"]).text()
     try:

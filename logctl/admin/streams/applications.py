@@ -188,7 +188,7 @@ def _not_an_application(name: str, groups: _Groups) -> OperationFailed:
     if name in groups.found:
         return OperationFailed(
             f"group {name} is not the group of a Kafka Streams application",
-            "use `logctl group describe` and `logctl group reset` for other groups",
+            "for a group that does not belong to Kafka Streams, use `logctl group describe` and `logctl group reset`",
         )
     near = near_names(name, groups.names())
     hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl stream list` to list the applications"

@@ -127,7 +127,7 @@ def choose_topics(
     if len(doubted) > _NAMED:
         warnings.append(f"{len(doubted) - _NAMED} more topics selected for deletion may not belong to the application")
     if left := [topic for topic in internal if topic not in deleted]:
-        warnings.append(f"these internal topics are not deleted: {_some(left)}")
+        warnings.append(f"these internal topics of the application are not deleted: {_some(left)}")
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
         warnings.append(f"these topics belong to another application, {owner}, and are not deleted: {_some(topics)}")
@@ -163,7 +163,8 @@ def _undecided(application: StreamsApplication, topics: Sequence[str]) -> Operat
 def _running(name: str, members: Sequence[str]) -> OperationFailed:
     return OperationFailed(
         f"application {name} has active members: {_some(list(dict.fromkeys(members)))}",
-        "stop all instances; stopped instances stay members until their session times out, unless --force removes them",
+        "stop all instances of the Kafka Streams application; they stay in the group until their sessions time out "
+        "or --force removes them",
     )
 
 

@@ -22,7 +22,7 @@ class ListedTierError(TypedDict):
         "other",
     ]
     message: Annotated[str, "the last error of the failing tiered storage task"]
-    hint: Annotated[str, "how to fix the error; may be empty"]
+    hint: Annotated[str, "how to fix the tiered storage task's error; may be empty"]
     since_ms: Annotated[
         int | None, "when the tiered storage task began to fail, in ms since 1970; null: not reported"
     ]

@@ -65,7 +65,7 @@ class RestoreRequest(NamedTuple):
             refuse_faults(selections)
         if not any(selection.ranges for selection in selections):
             message = f"the folder {folder} in the remote store {store.url} has no complete segment to restore"
-            raise OperationFailed(message, "check the store's URL and the topic id")
+            raise OperationFailed(message, "check the remote store's URL and the topic id")
         needed = selections[-1].number + 1
         if (self.create.partitions or needed) < needed:
             message = f"--partitions is too low: the remote store has partition {needed - 1} of topic {self.topic}"
@@ -86,13 +86,13 @@ class RestoreRequest(NamedTuple):
     def _folder(self, store: ObjectStore) -> str:
         stored = [found for found in map(topic_of_folder, store.folders()) if found is not None]
         ids = {uuid_text(topic_id): topic_id for name, topic_id in stored if name == self.topic}
-        hint = "list the store's topics with `logctl tier list --tier URL`"
+        hint = "list the remote store's topics with `logctl tier list --tier URL`"
         if not ids:
             near = near_names(self.topic, sorted({name for name, _ in stored}))
             hint = f"did you mean {near[0]}?" if near else hint
             raise OperationFailed(f"the remote store {store.url} has no topic {self.topic}", hint)
         if self.topic_id is None and len(ids) > 1:
-            message = f"the store {store.url} has {len(ids)} topics named {self.topic}, with the ids {listed(ids, 10)}"
+            message = f"the remote store {store.url} has {len(ids)} topics named {self.topic} (ids {listed(ids, 10)})"
             raise UsageError(message, f"choose with --topic-id ID; {hint}")
         if self.topic_id is not None and self.topic_id not in ids:
             message = f"the remote store {store.url} has no topic {self.topic} with the id {self.topic_id}"
@@ -169,7 +169,7 @@ class RestoreTopic(NamedTuple):
         if asked.name in snapshot.topics:
             plan = asked._replace(if_not_exists=True).plan(snapshot)
             if plan.warnings:
-                hint = "leave out the option that differs from the topic, or name a new topic with --as NAME"
+                hint = "leave out options that conflict with the existing topic, or restore to a new one with --as NAME"
                 raise UsageError("; ".join(plan.warnings), hint)
             return plan
         # A batch is not larger than its segment; the largest is known only when all bytes are read.
@@ -188,7 +188,7 @@ class RestoreTopic(NamedTuple):
             yield "restored records get new offsets from 0, so committed offsets of the old topic do not apply"
         if self.request.create.partitions is None and not self.found_records:
             yield (
-                f"the highest partition in the store is {self.selections[-1].number}; if the topic had more "
+                f"the highest partition in the remote store is {self.selections[-1].number}; if the topic had more "
                 "partitions, give their number with --partitions, so that each key maps to the same partition as before"
             )
         details = [line for one in self.selections for line in _partition_warnings(one)]
@@ -202,7 +202,7 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
     if undecided := selection.undecided:
         yield (
             f"partition {selection.number}: the records of {counted(len(undecided), 'transaction')} are left out, "
-            "because the store has no commit or abort marker for them; "
+            "because the remote store has no commit or abort marker for them; "
             f"first offset of each transaction: {listed(sorted(one[1] for one in undecided))}"
         )
     yield from selection.warnings

@@ -11,9 +11,9 @@ from logctl.admin.listings.listing import Listing
 class TopicInStore(TypedDict):
     name: str
     topic_id: str
-    partitions: Annotated[int, "number of the topic's partitions that have a segment in the store"]
-    segments: Annotated[int, "number of the topic's completely uploaded segments in the store, duplicates included"]
-    size_bytes: Annotated[int, "size of all objects of the topic in the store"]
+    partitions: Annotated[int, "number of the topic's partitions that have a segment in the remote store"]
+    segments: Annotated[int, "number of the topic's complete segments in the remote store, duplicates included"]
+    size_bytes: Annotated[int, "size of all objects of the topic in the remote store"]
     last_upload_ms: int | None
 
 

@@ -51,7 +51,7 @@ def check_target(topic: Topic, folder: str, partitions: int) -> None:
     if lacking := [f"{name}={value}" for name, value in KEPT_SETTINGS.items() if configs.get(name) != value]:
         raise Declined(
             f"topic {topic.name} lacks the settings that keep restored records unchanged: {', '.join(lacking)}",
-            f"{hint}, or create an empty topic with these settings and restore into it",
+            f"{hint}, or restore into an empty topic that you create with {', '.join(lacking)}",
         )
 
 
@@ -80,7 +80,7 @@ class _RestoreRun:
         self._has_faults = bool(arguments["has_faults"])
         self._sources: list[RestoredBatches] = []
         if topic_of_folder(self._folder) is None or not self._planned:
-            raise ValueError("the restore plan lacks the topic's folder in the remote store, or the partitions")
+            raise ValueError("the restore plan names no topic folder in the remote store, or no partitions to restore")
         self._store = open_named_store(arguments["url"], arguments["store_settings"])
         self._topic_id = bytes(16)
         self._skipped: dict[str, None] = {}
@@ -94,7 +94,7 @@ class _RestoreRun:
             sentence = yield from self._restore()
         except LogctlError as error:
             if self._deadline.cancelled:
-                return {resource: Cancelled("the restore was cancelled", _REPEAT_HINT)}
+                return {resource: Cancelled("the restore from remote storage was cancelled", _REPEAT_HINT)}
             error.hint = error.hint or _REPEAT_HINT
             return {resource: error}
         finally:
@@ -122,7 +122,7 @@ class _RestoreRun:
         if self._end_offsets(self._target()) != expected or self._topic_id != topic_id:
             raise OperationFailed(
                 f"topic {self._topic} does not end with the restored records: another client has changed the topic",
-                "restore into a topic without producers, with --as NAME",
+                "use --as NAME to restore the records into a topic that no producer writes to",
             )
         return self._sentence(selections, sum(expected.values()), found_records)
 
@@ -131,7 +131,7 @@ class _RestoreRun:
         selections = select_records(self._store, self._folder, lambda *_: self._stop_if_cancelled(), newest)
         found = {one.number: {"newest": one.newest, "offsets": one.extent} for one in selections}
         if found != self._planned:
-            message = f"the segments in the store's folder {self._folder} have changed since the preview"
+            message = f"the segments in the remote store's folder {self._folder} have changed since the preview"
             raise StalePlan(message, "repeat the command")
         if not self._skips_damage:
             refuse_faults(selections)

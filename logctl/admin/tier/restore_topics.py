@@ -25,7 +25,7 @@ class UnnamedRestore(NamedTuple):
         return stored_topics(open_named_store(self.url, self.store_settings))
 
     def check(self) -> NoReturn:
-        raise UsageError("no topic was named", "list the store's topics with `logctl tier list --tier URL`")
+        raise UsageError("no topic was named", "list the remote store's topics with `logctl tier list --tier URL`")
 
     def resolve(self, session: object) -> NoReturn:
         self.check()

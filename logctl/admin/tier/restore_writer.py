@@ -141,11 +141,14 @@ class PartitionAppender:
         if sent.call.error is not None and not isinstance(sent.call.error, Unreachable):
             raise sent.call.error
         if sent.call.response is None:
-            return sent.call.error or DeadlineExceeded("the leader did not answer")
+            return sent.call.error or DeadlineExceeded(f"the leader of {self._where} did not answer")
         answer = sent.call.response.responses[0].partition_responses[0]
         code = answer.error_code
         if code in _TOO_LARGE:
-            hint = f"raise max.message.bytes and segment.bytes of the topic to {len(sent.data)}, and repeat the command"
+            hint = (
+                f"raise max.message.bytes and segment.bytes of the restored topic to {len(sent.data)}, "
+                "and repeat the restore"
+            )
             raise refusal(self._where, code, answer.error_message, hint)
         if code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER:
             hint = "repeat the command when no other restore of this topic is running"
@@ -158,7 +161,7 @@ class PartitionAppender:
             raise OperationFailed(
                 f"another producer writes to {self._where}: the batch for offset {sent.offset} was appended at offset "
                 f"{answer.base_offset}",
-                "restore into a topic without producers, with --as NAME",
+                "use --as NAME to restore the records into a topic that no producer writes to",
             )
         return None
 

@@ -64,6 +64,6 @@ def _warnings(problems: Sequence[TierProblem]) -> Iterator[str]:
         more = f" and {counted(len(others), 'more partition')}" if others and where else ""
         since = "" if first.since_ms is None else f" since {iso_time(first.since_ms)}"
         error = error_text(first.message, first.hint)
-        yield f"broker {first.broker}: the {first.task} task{where}{more} fails{since}: {error}"
+        yield f"broker {first.broker}: the tiered storage {first.task} task{where}{more} fails{since}: {error}"
     if len(alike) > _WARNINGS_SHOWN:
         yield f"and {counted(len(alike) - _WARNINGS_SHOWN, 'more error')}; `-o json` lists all errors"

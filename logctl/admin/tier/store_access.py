@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 _SETTINGS: Final = (*names.SECRET_SETTINGS, names.S3_PROFILE, names.INSTANCE_METADATA)
 _SCHEMES: Final = {"s3": "s3", "gcs": "gs", "azure": "az"}
-_NAME_STORE: Final = "name the store with --tier URL"
+_NAME_STORE: Final = "name the remote store with --tier URL"
 
 
 def open_named_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
@@ -32,16 +32,16 @@ def open_named_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
         if name not in _SETTINGS:
             raise UsageError(f"--tier-config: {name} is not a credential setting", f"use {', '.join(_SETTINGS)}")
         if scheme == "file" or _SCHEMES.get(name.split(".")[3], scheme) != scheme:
-            raise UsageError(f"--tier-config: {name} has no effect on a {scheme}:// store", "leave out the setting")
+            raise UsageError(f"--tier-config: {name} has no effect on a {scheme}:// store", f"leave out {name}")
         if name == names.INSTANCE_METADATA and value.lower() not in ("true", "false"):
             raise UsageError(f"--tier-config: {name} must be true or false")
         if name in names.SECRET_SETTINGS and (not is_reference(value) or value == "prompt:"):
             raise UsageError(
-                f"--tier-config: {name} must name the source of the secret",
-                "write env:NAME, file:PATH or keyring:SERVICE/USER",
+                f"--tier-config: {name} must say where to read the secret: a variable, file or keyring entry",
+                "write the secret's source as env:NAME, file:PATH or keyring:SERVICE/USER",
             )
     if scheme == "file" and not os.path.isdir(path):
-        hint = "mount the store's volume, or name its folder on this machine with --tier"
+        hint = "mount the remote store's volume, or name its folder on this machine with --tier"
         raise UsageError(f"the remote store {path} is not a folder on this machine", hint)
     return open_store(url, settings)
 
@@ -63,8 +63,9 @@ def reported_url(session: Session) -> str:
         raise UsageError(f"the brokers report different remote stores: {', '.join(urls)}", _NAME_STORE)
     if parse_url(urls[0]).names_server:
         raise UsageError(
-            f"the brokers report the store {urls[0]}, but logctl sends your credentials only to a server that you name",
-            f"if you trust this server, add {shell_words.join(['--tier', urls[0]])}",
+            f"the brokers report the remote store {urls[0]}, but logctl sends your credentials only to a server that "
+            "you name with --tier",
+            f"if you trust the remote store's server, add {shell_words.join(['--tier', urls[0]])}",
         )
     session.front_end.note(f"reading {urls[0]}, the remote store that the brokers report")
     return urls[0]

@@ -44,7 +44,7 @@ def limit_value(setting: str, text: str) -> str:
         kind, forms = ("a duration with a unit", "12h, 30d") if is_time else ("a size", "512MiB, 10GB")
         raise UsageError(f"{OPTIONS[setting]}: {text!r} is not {kind}", f"write {forms} or unlimited")
     if value >= 1 << 63:
-        raise UsageError(f"{OPTIONS[setting]}: {text!r} is too large", "write unlimited for no limit")
+        raise UsageError(f"{OPTIONS[setting]}: {text!r} is too large", "for no retention limit, write `unlimited`")
     if abs(value - round(value)) > 1e-3:
         raise UsageError(f"{OPTIONS[setting]}: {text!r} is not a whole number of {'ms' if is_time else 'bytes'}")
     return str(round(value))
@@ -159,7 +159,7 @@ class EnableTier(NamedTuple):
     def _stop(self, settings: _TopicSettings) -> Undo:
         """`without_lower_retention` decides at the time of the undo which total limits are restored."""
         totals = {name: settings.own(name) for name in TOTAL_LIMITS if name in self.limits}
-        sentence = f"stop the uploads of topic {self.topic}, and keep its remote records readable"
+        sentence = f"stop the uploads of topic {self.topic} to remote storage, and keep its remote records readable"
         arguments = {**settings.entity._asdict(), "changes": settings.stopping() | totals}
         return Undo(CONFIGURE, sentence, arguments, Risk.DISRUPTIVE)
 
@@ -203,14 +203,14 @@ class DisableTier(NamedTuple):
         if self.deletes:
             return self._deletion(title, settings)
         if is_true(settings.values.get(COPY_DISABLE)):
-            return settings.note(title, f"the uploads of topic {self.topic} are already stopped")
+            return settings.note(title, f"the uploads of topic {self.topic} to remote storage are already stopped")
         edits = settings.stopping()
         [step] = settings.plan_of(edits).steps
         assert step.undo is not None
         step = step._replace(risk=Risk.DISRUPTIVE, undo=step.undo._replace(action=CONFIGURE))
         tier = topic_tier(self.topic, settings.values)
         total = limits_text(tier.retention_ms, tier.retention_bytes)
-        summary = f"topic {self.topic}: uploads stop, and the remote records stay readable"
+        summary = f"topic {self.topic}: uploads to remote storage stop, and the remote records stay readable"
         warning = f"new records of topic {self.topic} stay on the brokers' disks for the total retention ({total})"
         return settings.tier_plan(title, edits, step)._replace(summary=(summary,), warnings=(warning,))
 

@@ -164,7 +164,7 @@ class _TierVerifier:
             problem = error.message
         if problem:
             message = f"not all offsets of topic {topic.name} were compared with its segments: {problem}"
-            check.error = OperationFailed(message, "see `logctl cluster health`")
+            check.error = OperationFailed(message, "run `logctl cluster health` to check brokers and partitions")
         return {number: offset for (_, number), offset in found.items()}
 
     # -- the store -----------------------------------------------------------------------------------------------------
@@ -193,7 +193,7 @@ class _TierVerifier:
             try:
                 return check_segment(self._store, segment, sizes, self._advance if self._read_all else None)
             except objects.TransformedSegment as error:
-                return OperationFailed(error.message, "verify this topic with the tools of the plugin that uploaded it")
+                return OperationFailed(error.message, "verify the topic with the tools of its remote storage plugin")
 
         for segment, faults in zip(finished, contents.in_parallel(examine, finished), strict=True):
             self._done_segments += 1
@@ -308,5 +308,5 @@ def _refuse_unmatched(
                 raise unknown_topics([pattern], existing)
             raise OperationFailed(
                 f"{pattern} matches no topic that uses tiered storage or has remote segments",
-                "see `logctl tier status`",
+                "run `logctl tier status` to list the topics that use tiered storage",
             )

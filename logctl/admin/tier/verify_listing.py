@@ -22,7 +22,7 @@ class TierFinding(TypedDict):
     partition: int | None
     first_offset: int | None
     last_offset: int | None
-    key: Annotated[str | None, "key of the affected object, relative to the URL of the store"]
+    key: Annotated[str | None, "key of the affected object, relative to the URL of the remote store"]
     problem: str
 
 
@@ -43,7 +43,7 @@ class OfVerifiedStore(OfCluster):
     url: str
     read_all: Annotated[bool, "whether the check read the whole content of the segments (--read-all)"]
     not_checked: list[str]
-    other_folders: Annotated[list[str], "folders in the store whose topic ids are not in this cluster's metadata"]
+    other_folders: Annotated[list[str], "remote store folders whose topic ids are not in this cluster's metadata"]
 
 
 def _headline(item: Mapping[str, Any]) -> str:

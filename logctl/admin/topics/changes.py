@@ -248,7 +248,7 @@ class AddPartitions(NamedTuple):
         if have > self.total:
             raise OperationFailed(
                 f"topic {self.name} has {have} partitions, and the partition count cannot be reduced",
-                f"give a number above {have}, or create a new topic with fewer partitions",
+                f"give a partition count above {have}, or create a new topic with fewer partitions",
             )
         if self.assignment and len(self.assignment) != self.total - have:
             raise UsageError(

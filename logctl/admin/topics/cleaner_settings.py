@@ -92,7 +92,7 @@ def refuse_running(triggers: Mapping[str, OpenTrigger], topics: Iterable[str]) -
     """Raises Declined while another process triggers one of the topics."""
     for topic in topics:
         if topic in triggers and triggers[topic].pid is not None:
-            hint = "wait for the other process to finish; it restores the topic's settings"
+            hint = "wait for the running `logctl compact trigger` to finish; it restores the topic's settings"
             raise Declined(
                 f"another logctl process (pid {triggers[topic].pid}) is triggering the compaction of topic {topic}",
                 hint,

@@ -30,7 +30,7 @@ class ListedCompaction(TypedDict):
         "why part of the replica cannot be compacted yet: active segment, last stable offset or min.compaction.lag.ms",
     ]
     dirty_ratio: Annotated[float | None, "uncompacted share of the cleanable log, from 0 to 1; null: not reported"]
-    min_dirty_ratio: Annotated[float | None, "the dirty ratio at which compaction starts"]
+    min_dirty_ratio: Annotated[float | None, "uncompacted share of the log at which compaction starts, from 0 to 1"]
     first_dirty_offset: Annotated[int | None, "first offset that is not compacted yet; null: not reported"]
     end_offset: Annotated[int | None, "the replica's log end offset; null: not reported"]
     last_cleaned_ms: Annotated[int | None, "when the last compaction ended, in ms since 1970; null: unknown"]

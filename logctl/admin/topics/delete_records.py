@@ -134,7 +134,7 @@ def _state(snapshot: Snapshot, place: TopicPartition) -> Mapping[str, Any]:
 def _beyond(place: TopicPartition, offset: int, state: Mapping[str, Any]) -> OffsetBeyondEnd:
     return OffsetBeyondEnd(
         f"partition {place_text(place)} ends at offset {state['end']}, so it cannot be trimmed to offset {offset}",
-        "give a lower offset, or select only the partitions that reach the offset, as in TOPIC:0,2",
+        "give a lower offset, or select only the partitions that end at or after the given offset, as in TOPIC:0,2",
     )
 
 

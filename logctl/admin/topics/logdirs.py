@@ -17,7 +17,7 @@ from logctl.errors import LogctlError, OperationFailed, Unreachable
 from logctl.wire import errors
 from logctl.wire.schema import Message
 
-_GONE: Final = "start the broker, or remove it permanently with `logctl node decommission`"
+_GONE: Final = "start the fenced broker, or remove it permanently with `logctl node decommission`"
 
 
 class LogDirReplica(NamedTuple):

@@ -46,7 +46,7 @@ def read_partition_file(text: str, path: str, form: str) -> PartitionFile:
 
 def _place_in(fields: Any, where: str, form: str) -> TopicPartition:
     if not isinstance(fields, dict):
-        raise UsageError(f"{where}: the entry must be a JSON object with `topic` and `partition`", form)
+        raise UsageError(f"{where}: a partition entry must be a JSON object with `topic` and `partition`", form)
     if not isinstance(fields.get("topic"), str):
         raise UsageError(f"{where}: `topic` is missing or is not a string", form)
     return fields["topic"], whole_number(fields, "partition", 0, where, form)

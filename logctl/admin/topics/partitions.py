@@ -205,7 +205,7 @@ def parse_places(texts: Collection[str]) -> dict[str, tuple[int, ...] | None]:
 def _numbers(text: str, whole: str) -> list[int]:
     parts = [part.strip() for part in text.split(",")]
     if not all(part.isascii() and part.isdigit() and len(part) < 10 for part in parts):
-        raise UsageError(f"{whole!r} has an invalid partition number", "write TOPIC:0 or TOPIC:0,2")
+        raise UsageError(f"{whole!r} has an invalid partition number", "write partitions as TOPIC:0 or TOPIC:0,2")
     return [int(part) for part in parts]
 
 

@@ -42,7 +42,7 @@ _CONTENTS: Final = {
     "status": ServiceContent(
         "the connector states of a Connect cluster",
         "the states and active topics of connectors are lost until the workers report them again",
-        "keys move to other partitions, so workers may report outdated connector states",
+        "record keys move to other partitions, so Connect workers may report outdated connector states",
     ),
     "sql definitions": ServiceContent(
         "the streams, tables and continuous queries defined in logctl SQL",
@@ -62,7 +62,7 @@ _CONTENTS: Final = {
     "tier": ServiceContent(
         "the metadata of the remote segments of tiered storage",
         "the records of tiered topics that are only in remote storage become unreadable",
-        "brokers will look for the segments' metadata in the wrong partitions",
+        "brokers will look for the metadata of remote segments in the wrong partitions",
     ),
 }
 _BY_NAME: Final = {

@@ -63,7 +63,7 @@ class MetadataFollower:
             offset = self._offsets.get(place, 0)
             raise OperationFailed(
                 f"partition {place[1]} of {METADATA_TOPIC} cannot be read from offset {offset}: {error}",
-                f"inspect the record with `logctl record consume {METADATA_TOPIC}`",
+                f"inspect the unreadable remote log metadata with `logctl record consume {METADATA_TOPIC}`",
             ) from None
 
 

@@ -46,7 +46,7 @@ def _runner(name: str) -> Callable[..., int]:
 
 def link_command(
     directory: Annotated[
-        Path, typer.Argument(metavar="DIR", help="Directory for the executables; created if missing.")
+        Path, typer.Argument(metavar="DIR", help="Directory for the kafka-*.sh executables; created if missing.")
     ],
 ) -> None:
     """Write executables that run logctl under the names of Apache Kafka's scripts, with and without .sh.

@@ -84,7 +84,7 @@ def run_script(words: Sequence[str]) -> int:
     except Exception as error:
         if os.environ.get("LOGCTL_DEBUG") == "1":
             raise
-        hint = "repeat with LOGCTL_DEBUG=1 to get a traceback, and please report the error"
+        hint = "repeat the command with LOGCTL_DEBUG=1 to get a traceback, and please report the error"
         print(f"unexpected internal error: {type(error).__name__}: {error} ({hint})", file=sys.stderr)
         return 1
 

@@ -40,7 +40,8 @@ def with_apache_flags(
         arguments["broker_defaults"] = True
     else:
         raise UsageError(
-            f"no {kind} was named, so every {kind} would be changed", "name the entities to change with --entity-name"
+            f"no {kind} was named, so every {kind} would be changed",
+            "name the topics, brokers or groups to change with --entity-name",
         )
     return arguments
 

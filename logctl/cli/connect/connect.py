@@ -110,7 +110,7 @@ def _embedded_secrets(value: str) -> set[str]:
 
 def _check_jvm_options(heap: str, log_level: str, kafka_version: str | None, kafka_home: Path | None) -> None:
     if not re.fullmatch(r"[1-9][0-9]*[mMgG]", heap):
-        raise UsageError(f"--heap {heap} is not a size", "give a size such as 512m or 2g")
+        raise UsageError(f"--heap {heap} is not a size", "give a JVM heap size such as 512m or 2g")
     if log_level not in ("warn", "info", "debug"):
         raise UsageError(f"--log-level must be warn, info or debug, not {log_level!r}")
     if kafka_version and kafka_home:

@@ -115,7 +115,7 @@ def _name_stale_workers(home: Path) -> None:
             if is_worker and Path((service_folder(service.name) / PLUGINS_FILE).read_text()).samefile(home):
                 start = "logctl up" if service.data else "logctl connect run"
                 warn(
-                    f"service {service.name} needs a restart for the plugin change: run `logctl service stop "
+                    f"Connect worker {service.name} needs a restart for the plugin change: run `logctl service stop "
                     f"{service.name}`, then repeat its `{start}` command"
                 )
 
@@ -182,7 +182,7 @@ def remove_command(
     installed = {plugin.source.name: plugin for plugin in installed_plugins(home)}
     if unknown := [name for name in names if name not in installed]:
         hint = f"installed plugins: {', '.join(installed) or 'none'}"
-        raise OperationFailed(f"there is no plugin {unknown[0]} in {home}", hint)
+        raise OperationFailed(f"there is no Connect plugin {unknown[0]} in {home}", hint)
     for name in dict.fromkeys(names):
         remove_plugin(home, installed[name])
         note(f"removed plugin {name}")

@@ -133,7 +133,8 @@ def _check_bundled(flags: ApacheFlags) -> None:
     flags = flags._replace(nodes=None)
     if flags.given():
         raise UsageError(
-            f"{flags.given()[0]} applies only to Apache Kafka nodes", "add --engine apache, or leave out the option"
+            f"{flags.given()[0]} applies only to Apache Kafka nodes",
+            f"add --engine apache, or leave out {flags.given()[0]}",
         )
 
 
@@ -401,7 +402,7 @@ def start_by_config(
     if not laid.cluster_id:
         raise UsageError(
             f"{log_dir} has no meta.properties",
-            "format the directory with `logctl node format --engine apache --config FILE`",
+            "format the log directory with `logctl node format --engine apache --config FILE`",
         )
     have_artifacts(laid.version, laid.kafka_home)
     log_event, lock, node_id = _log_to_stderr(form), start_lock_of(log_dir), laid.members[0].node_id

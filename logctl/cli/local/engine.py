@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 def register(app: typer.Typer) -> None:
     """Add `logctl engine`."""
     engine = typer.Typer(
-        no_args_is_help=True, help="List the engines on this machine, and install Apache Kafka or Apache Flink."
+        no_args_is_help=True,
+        help="List the broker and SQL engines on this machine, and install Apache Kafka or Apache Flink.",
     )
     engine.command("install")(install_command)
     engine.command("list")(list_command)
@@ -35,12 +36,12 @@ class ListedEngine(TypedDict):
     name: str
     engine: Annotated[str, "the kind of engine: logctl (bundled), apache or flink"]
     version: str
-    state: Annotated[str, "state of the engine: ready, no-java (no usable Java was found) or damaged"]
+    state: Annotated[str, "state of the engine's installation: ready, no-java (no usable Java was found) or damaged"]
     trouble: Annotated[str | None, "why the engine cannot be used"]
     source: Annotated[str, "origin of the engine: bundled (with logctl), maven, or distribution (--kafka-home)"]
-    path: Annotated[str | None, "the folder with the engine's jars, or the unpacked distribution"]
+    path: Annotated[str | None, "the folder with the jars, or the unpacked distribution, of Apache Kafka or Flink"]
     size_bytes: int | None
-    java: Annotated[str | None, "the Java executable that runs the engine"]
+    java: Annotated[str | None, "the Java executable that runs Apache Kafka or Apache Flink"]
     java_version: int | None
 
 
@@ -151,7 +152,7 @@ def install_command(
         _install_flink(version, kafka_home)
         return
     if engine != "apache":
-        raise UsageError(f"{engine!r} is not an installable engine", "choose apache or flink")
+        raise UsageError(f"{engine!r} is not an installable engine", "name the engine to install: apache or flink")
     from logctl.engine import apache
 
     jdk = apache.jdk()
@@ -164,7 +165,7 @@ def install_command(
             if there is not None and there.source == "distribution":
                 raise UsageError(
                     f"Apache Kafka {wanted} was installed with --kafka-home {there.place}, but {there.trouble}",
-                    "restore that folder, or name another unpacked distribution with --kafka-home DIR",
+                    f"restore {there.place}, or name another unpacked Kafka distribution with --kafka-home DIR",
                 )
             fetch_with_progress(wanted)
         there = apache.installed(wanted)

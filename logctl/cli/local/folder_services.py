@@ -76,10 +76,14 @@ def parse_services(text: str) -> Wanted:
     for item in () if text == "none" else text.split(","):
         kind, colon, port = item.strip().partition(":")
         if kind not in DEFAULT_PORTS:
-            raise UsageError(f"--with: {kind!r} is not a service", f"choose from {', '.join(DEFAULT_PORTS)}, or none")
+            raise UsageError(
+                f"--with: {kind!r} is not a service", f"give --with services from {', '.join(DEFAULT_PORTS)}, or 'none'"
+            )
         if kind in wanted:
             command = f"logctl {kind} run{' --port PORT' if DEFAULT_PORTS[kind] else ''}"
-            raise UsageError(f"--with names the service {kind} twice", f"start more instances with `{command}`")
+            raise UsageError(
+                f"--with names the service {kind} twice", f"start more instances of service {kind} with `{command}`"
+            )
         if colon and not DEFAULT_PORTS[kind]:
             raise UsageError(f"--with: the service {kind} has no port", f"write {kind} without a port")
         if colon and not (port.isascii() and port.isdecimal() and len(port) <= 5 and int(port) <= 65535):
@@ -146,7 +150,7 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
         except LogctlError as error:
             if "--port" in error.hint:  # for `up`, that is the port of the node
                 choice = ",".join(f"{kind}:PORT" if name == kind else _text({name: wanted[name]}) for name in wanted)
-                error.hint = f"choose another port with `--with {choice}`"
+                error.hint = f"choose another port for service {kind} with `--with {choice}`"
             elif metrics and "--metrics-port" in error.hint:
                 error.hint = (
                     f"service {kind} serves its metrics on --metrics-port minus {_BELOW_METRICS_PORT[kind]}: free that "
@@ -178,7 +182,7 @@ def _record_failed_start(folder: Path, kind: str, error: LogctlError) -> None:
 
     cluster_id = next((node.cluster_id for node in local_nodes.nodes_in(folder) if node.cluster_id), None)
     bootstrap, data = ",".join(local_nodes.addresses_in(folder)), folder.resolve()
-    advice = f"fix the cause of the failed start, then repeat `logctl up{local_nodes.data_flag(data)}`"
+    advice = f"fix what kept service {kind} from starting, then repeat `logctl up{local_nodes.data_flag(data)}`"
     with suppress(LogctlError, OSError), claimed_name(kind, None) as name:
         failed = LocalService(name, kind, "failed", cluster_id=cluster_id, bootstrap=bootstrap, data=str(data))
         identity = DEFAULT_IDENTITIES.get(kind, "")

@@ -93,7 +93,7 @@ def entries_of_one(folder: Path, asked: StartFlags, chosen: StartChoice) -> list
     elif asked.port is not None:
         raise UsageError(
             "--port and the broker setting `listeners` both set the node's address",
-            "leave out --port, or drop the setting with `--unset listeners`",
+            "leave out --port, or remove the broker setting `listeners` with `--unset listeners`",
         )
     return entries
 

@@ -44,7 +44,7 @@ def options_of_first(folder: Path, node: LocalNode, asked: StartFlags, chosen: S
     if "listeners" in chosen.options.settings:
         raise UsageError(
             "the broker setting `listeners` cannot be used with several nodes, because each node needs its own address",
-            "remove the setting with `--unset listeners`, and give the first port with --port",
+            "remove the setting `listeners` with `--unset listeners`, and give the first node's port with --port",
         )
     port = chosen.options.port or DEFAULT_PORT
     if node.is_running:
@@ -82,7 +82,7 @@ def refuse_lost_quorum(folder: Path, layout: ClusterLayout) -> None:
         raise OperationFailed(
             f"the log directory {local_nodes.log_dir_of(folder, fixed[0])}, which held the only copy of the "
             "cluster's metadata, is missing",
-            "restore the directory from a backup, or start a new cluster in another --data folder",
+            "restore the log directory from a backup, or start a new cluster in another --data folder",
         )
 
 

@@ -27,7 +27,7 @@ def with_metrics(folder: Path | None, asked: StartFlags, port: int | None, engin
     if port is not None and given is not None:
         raise UsageError(
             f"--metrics-port and -c {SETTING} both set the address of the metrics endpoint",
-            "give only one of the two options",
+            f"give either --metrics-port or -c {SETTING}, not both",
         )
     if folder is not None and (stored or given or port is not None) and _runs_apache(folder, engine):
         instead = "`logctl metrics run` exports the metrics of any cluster"
@@ -71,7 +71,7 @@ def refuse_taken_metrics_ports(layout: ClusterLayout, node_ids: Sequence[int], c
     from logctl.engine.network.port_owner import refuse_taken
 
     planned = {port: member.node_id for member in layout.members for port in (member.port, member.inner_port)}
-    hint = "free the address, or choose other metrics ports with `logctl up --metrics-port PORT`"
+    hint = "free the metrics port, or choose other metrics ports with `logctl up --metrics-port PORT`"
     for node_id in node_ids:
         text = next((entry.text for entry in chosen.entries(node_id) if entry.name == SETTING), "")
         if not text or "${" in text:  # only the node resolves references to config providers

@@ -129,7 +129,7 @@ def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
         raise Declined(
             f"the cluster has {len(brokers)} brokers, but the temporary test cluster of "
             f"`logctl playbook rehearse` can have at most {LARGEST} nodes",
-            "run `logctl playbook plan` to preview the steps instead",
+            "run `logctl playbook plan` to preview the playbook's steps without a rehearsal",
         )
     hosts = known_hosts_of(session.context)
     before = dict(os.environ)

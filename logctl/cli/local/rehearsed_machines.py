@@ -30,7 +30,7 @@ class RehearsedMachines:
         if not self._hosts:
             raise UsageError(
                 "the playbook has steps on other machines, which must be listed in the inventory of a context",
-                "name the context with -C",
+                "use -C to name a context whose inventory lists the playbook's machines",
             )
         return self._hosts
 

@@ -29,7 +29,7 @@ def secured(folder: Path, asked: StartFlags) -> StartFlags:
         raise UsageError(
             f"--secure needs a new data folder: the nodes of {folder} were started without --secure, and suddenly "
             "requiring a login could lock out their clients",
-            "start with a new --data folder, or secure the running nodes: `logctl node secure --help`",
+            "start with a new --data folder, or secure the running nodes with `logctl node secure`",
         )
     make_files(folder)
     settings = [f"{name}={text}" for name, text in secured_settings(folder, "SASL_SSL").items()]

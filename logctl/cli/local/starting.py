@@ -88,7 +88,7 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
     if "," in str(folder):
         raise UsageError(
             f"the path of the data folder {folder} contains a comma, which log.dirs would read as a separator",
-            "choose another folder with --data DIR",
+            "choose another data folder with --data DIR",
         )
     given = {entry.name: entry.text for entry in given_settings(asked.settings)}
     before = start_options.load(folder)
@@ -98,7 +98,8 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
     if running and after != before and (folder / start_options.FILE).exists():
         raise UsageError(
             f"node {running[0].node_id} is already running with other options: {_differences(before, after)}",
-            f"leave out these options, or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
+            "leave out the options that differ from those of the running nodes, "
+            f"or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
         )
     if after != before and not asked.change_tier:
         from logctl.cli.local.tier_option import refuse_other_store
@@ -126,7 +127,7 @@ def make_folder(folder: Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise OperationFailed(
-            f"cannot create the data folder {folder}: {error.strerror}", "choose another folder with --data DIR"
+            f"cannot create the data folder {folder}: {error.strerror}", "choose another data folder with --data DIR"
         ) from error
 
 

@@ -23,7 +23,7 @@ def with_store(asked: StartFlags, tier: str | None) -> StartFlags:
     if URL_SETTING in (*asked.unset, *(entry.name for entry in given_settings(asked.settings))):
         raise UsageError(
             f"--tier sets {URL_SETTING}, which is also given with -c or --unset",
-            "give either --tier or the setting, not both",
+            f"give either --tier or the setting {URL_SETTING}, not both",
         )
     try:
         return asked._replace(settings=[*asked.settings, f"{URL_SETTING}={url_of(tier)}"], check_store=True)
@@ -90,7 +90,7 @@ def _make_store_folder(path: Path, data: Path | None) -> None:
     try:
         path.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        hint = "choose another folder with --tier"
+        hint = "choose another folder for tiered storage with --tier"
         raise OperationFailed(f"cannot create the folder {path} for tiered storage: {error.strerror}", hint) from None
 
 
@@ -105,7 +105,7 @@ def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) 
         change, way = f"after a change to {new}", "if the new URL points to the same segments or a copy of them"
     raise Declined(
         f"the nodes of {folder} have used tiered storage in {old}; {change}, uploaded records would be unreadable",
-        f"{way}, repeat the change with `logctl up --change-tier`",
+        f"{way}, repeat the `logctl up` command with --change-tier",
     )
 
 

@@ -133,7 +133,8 @@ With = Annotated[
     typer.Option(
         "--with",
         metavar="SERVICE[:PORT],...",
-        help="Also run these services: registry, connect, sql, flink, metrics; or none. Default: as at the last start.",
+        help="Also run these services: registry, connect, sql, flink, metrics; or none. "
+        "Default: the services that the cluster was last started with.",
     ),
 ]
 Tier = Annotated[
@@ -242,7 +243,8 @@ def _check_switches(engine: str | None, *, until_eof: bool, detach: bool, epheme
 def _check_ephemeral(engine: str | None, flags: ApacheFlags, *, needs_folder: bool, with_services: str | None) -> None:
     if engine not in (None, "logctl") or flags.given():
         raise UsageError(
-            "--ephemeral works only with logctl's own broker", "leave out --engine and the options for Apache Kafka"
+            "--ephemeral works only with logctl's own broker",
+            "with --ephemeral, leave out --engine and the options for Apache Kafka, such as --kafka-version",
         )
     if needs_folder:
         raise UsageError("--unset and --secure need a permanent data folder and cannot be combined with --ephemeral")

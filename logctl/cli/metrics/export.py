@@ -159,7 +159,10 @@ _Patterns = tuple[list[str] | None, list[str] | None]
 def _scope(topics: _Patterns, groups: _Patterns, skip: list[str] | None, fetches: int | None) -> ExportScope:
     parts = parts_without(skip or ())
     if "groups" not in parts and any(groups):
-        raise UsageError("--skip groups cannot be combined with a filter for groups", "leave out one of the options")
+        raise UsageError(
+            "--skip groups cannot be combined with a filter for groups",
+            "leave out either --skip groups or the filters for groups",
+        )
     if "time_lag" not in parts and fetches is not None:
         raise UsageError(
             "--time-lag-fetches has no effect when --skip turns off the time_lag metrics",

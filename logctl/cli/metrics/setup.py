@@ -120,5 +120,7 @@ def setup_command(
 def _interval_s(text: str) -> int:
     interval_s = parse_duration_s(text)
     if interval_s % 1 or interval_s > _MAX_INTERVAL_S:
-        raise UsageError(f"--interval {text} is not a valid scrape interval", "give whole seconds, from 1s to 2m")
+        raise UsageError(
+            f"--interval {text} is not a valid scrape interval", "give --interval in whole seconds, from 1s to 2m"
+        )
     return int(interval_s)

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 _REGISTRY_TIMEOUT_S: Final = 15.0
 _SHOWN_FAILURES: Final = 50
 _NOT_MOVED: Final = {
-    GroupVerdict.ACTIVE_ON_TARGET: "the groups have members on the target",
+    GroupVerdict.ACTIVE_ON_TARGET: "the groups have members on the target cluster",
     GroupVerdict.FOREIGN_OFFSET: "the groups have offsets on the target that the mirror did not write",
     GroupVerdict.NOT_TRANSLATED: "some of the offsets cannot be translated",
 }
@@ -168,7 +168,9 @@ def _summarize(mirror: str, result: PassResult) -> None:
     if failures:
         counts = {"stopped partition": len(result.stops), "other problem": len(result.problems)}
         found = " and ".join(counted(count, noun) for noun, count in counts.items() if count)
-        raise OperationFailed(f"mirror {mirror} is incomplete: {found}", f"see `logctl mirror status {mirror}`")
+        raise OperationFailed(
+            f"mirror {mirror} is incomplete: {found}", f"`logctl mirror status {mirror}` shows the mirror's state"
+        )
 
 
 def _summarize_groups(result: PassResult) -> None:

@@ -30,7 +30,8 @@ _Groups = Annotated[
     _option(
         "--group",
         "PATTERN",
-        "Translate the offsets of the consumer groups that match this shell pattern; repeatable. Default: all groups.",
+        "Translate the committed offsets of the consumer groups that match this shell pattern to the target cluster; "
+        "repeatable. Default: all groups.",
     ),
 ]
 _ExcludeGroups = Annotated[
@@ -55,8 +56,8 @@ _Once = Annotated[
     bool,
     typer.Option(
         "--once",
-        help="Copy up to the source's current end offsets, commit the groups' translated offsets on the target, and "
-        "exit.",
+        help="Copy up to the source's current end offsets, commit the groups' translated offsets on the target "
+        "cluster, and exit.",
     ),
 ]
 _DryRun = Annotated[
@@ -97,8 +98,8 @@ _Replicas = Annotated[
     _option(
         "--replication-factor",
         "N",
-        "Replication factor of the topics created on the target. Default: as on the source, if the target has enough "
-        "brokers.",
+        "Replication factor of the topics created on the target cluster. Default: as on the source, if the target has "
+        "enough brokers.",
     ),
 ]
 _SourceRegistry = Annotated[
@@ -136,7 +137,9 @@ _TopicInterval = Annotated[
 ]
 _GroupInterval = Annotated[
     str | None,
-    _option("--group-interval", "DURATION", "Time between updates of group offsets on the target. Default: 5s."),
+    _option(
+        "--group-interval", "DURATION", "Time between updates of group offsets on the target cluster. Default: 5s."
+    ),
 ]
 _StatusInterval = Annotated[
     str | None,

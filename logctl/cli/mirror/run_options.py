@@ -43,7 +43,9 @@ def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]
     options.update({name: value for name, value in given.items() if value is not None and value != []})
     for name, cluster in (("from", "source"), ("to", "target")):
         if name not in options:
-            raise UsageError(f"the mirror has no {cluster} cluster", f"give --{name} with a context or HOST:PORT")
+            raise UsageError(
+                f"no {cluster} cluster was given for the mirror", f"give --{name} with a context or HOST:PORT"
+            )
     return options
 
 
@@ -64,7 +66,8 @@ def _read_file(path: str) -> dict[str, Any]:
             raise UsageError(f"{path}: the field `{name}` must be {_KINDS[kind]}", quote)
     if document.get("topics") == []:
         raise UsageError(
-            f"{path}: the field `topics` is empty", "name a topic, or leave the field out to copy all topics"
+            f"{path}: the field `topics` is empty",
+            "name a topic in the mirror file's field `topics`, or leave the field out to mirror all topics",
         )
     return document
 
@@ -74,11 +77,12 @@ def requested_definition(options: Mapping[str, Any], source: str | None, target:
     aliases = options.get("source-alias", source or "source"), options.get("target-alias", target or "target")
     for alias in aliases:
         if not _ALIAS.fullmatch(alias):
-            raise UsageError(f"{alias!r} is not a valid cluster alias", "use 1 to 63 letters, digits, '.', '_' or '-'")
+            hint = "use 1 to 63 letters, digits, '.', '_' or '-' in a cluster alias"
+            raise UsageError(f"{alias!r} is not a valid cluster alias", hint)
     if aliases[0] == aliases[1]:
         raise UsageError(
             f"the source and the target cluster both have the alias {aliases[0]}",
-            "name two different clusters, or set --source-alias or --target-alias",
+            "give the mirror different source and target clusters, or set --source-alias or --target-alias",
         )
     name = options.get("mirror", aliases[0])
     check_mirror_name(name)
@@ -108,16 +112,16 @@ def _check_patterns(options: Mapping[str, Any]) -> None:
     if sum(len(ascii(pattern)) + 4 for pattern in (*topics, *groups)) > _MAX_PATTERN_BYTES:
         raise UsageError(
             "the topic and group patterns exceed 256 KiB in total",
-            "replace lists of names by patterns such as 'orders-*'",
+            "replace lists of topic or group names by patterns such as 'orders-*'",
         )
     for pattern in topics:
         if not _TOPIC_PATTERN.fullmatch(pattern):
             raise UsageError(
                 f"no valid topic name can match the pattern {pattern!r}",
-                "give a name or a shell pattern such as 'orders-*', and repeat the option for each pattern",
+                "give a topic name or a shell pattern such as 'orders-*', and repeat the option for each pattern",
             )
     if "" in groups:
-        raise UsageError("a group pattern is empty", "give a name or a shell pattern such as 'billing-*'")
+        raise UsageError("a group pattern is empty", "give a group name or a shell pattern such as 'billing-*'")
 
 
 def durations_s(options: Mapping[str, Any]) -> list[float]:

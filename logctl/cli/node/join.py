@@ -117,7 +117,7 @@ def join_command(
         form = log_format or start_options.load(folder).log_format or "text"
         one = _in_folder(folder, asked, welcome)
     elif data is not None:
-        raise UsageError("--directory cannot be combined with --data", "give only one of the two options")
+        raise UsageError("--directory cannot be combined with --data", "give either --directory or --data, not both")
     else:
         one = _in_directory(directory.absolute(), asked, welcome, session)
     with parent_pipe(detach) as reading:
@@ -151,7 +151,8 @@ def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
     if layout is None:
         raise UsageError(
             f"{folder} is not the data folder of a multi-node cluster started with `logctl up --nodes`",
-            "name such a folder with --data DIR, or give the new node its own log directory with --directory DIR",
+            "name the data folder of a multi-node cluster with --data DIR, "
+            "or give the new node its own log directory with --directory DIR",
         )
     if asked.listeners:
         raise UsageError(
@@ -222,7 +223,7 @@ def _in_directory(log_dir: Path, asked: _Asked, welcome: JoinInfo, session: Sess
             source, remedy = f"-c process.roles={given['process.roles']}", "give -c process.roles=broker,controller"
         else:
             source = f"the existing file {config}"
-            remedy = "rename that file so that this command writes a new configuration"
+            remedy = f"rename {config} so that `logctl node join` writes a new configuration file"
         raise UsageError(
             f"--voter cannot be used: {source} configures the node without the controller role",
             f"leave out --voter, or {remedy}",
@@ -253,7 +254,7 @@ def _inherited(session: Session, given: Mapping[str, str]) -> dict[str, str]:
     if not inherited.get(URL_SETTING, "file:").startswith("file:") and given.keys().isdisjoint(SECRET_SETTINGS):
         warn(
             "the new node cannot copy the other brokers' credentials for tiered storage; unless this machine has its "
-            "own credentials, give the credentials with -c: docs/tiered-storage.md"
+            "own credentials, set them with -c NAME=VALUE, as docs/tiered-storage.md describes"
         )
     return inherited
 
@@ -271,11 +272,12 @@ def _listeners(given: Sequence[str], voter: bool, controllers: str) -> dict[str,
     if of_broker and controllers in names and not voter:
         raise UsageError(
             f"only a quorum voter can have the controller listener {controllers}",
-            "add --voter, or leave that listener out",
+            f"add --voter, or leave out the controller listener {controllers}",
         )
     if not of_broker or (voter and controllers not in names):
         raise UsageError(
-            f"a node that joins needs a listener for clients, and with --voter also the listener {controllers}",
+            f"a node that joins the cluster needs a listener for clients, and with --voter also the controller "
+            f"listener {controllers}",
             "give --listener PLAINTEXT://HOST:9092" + (f" --listener {controllers}://HOST:19092" if voter else ""),
         )
     return {"listeners": ",".join(given)} | ({"inter.broker.listener.name": of_broker[-1]} if of_broker[1:] else {})
@@ -312,7 +314,7 @@ def _own_address(host: str, port: int) -> str:
     except OSError as error:
         raise OperationFailed(
             f"cannot find the local address that routes to {host}: {error.strerror}",
-            "give --listener twice: for clients and for other nodes",
+            "give two --listener options: one address for clients, and one for the other nodes",
         ) from error
 
 
@@ -340,7 +342,7 @@ def _refuse_other_identity(log_dir: Path, node_id: int, welcome: JoinInfo) -> No
     if identity["node_id"] != node_id:
         raise Declined(
             f"{log_dir} belongs to node {identity['node_id']}, not to node {node_id}",
-            "nothing was changed; leave out --node-id, or give an empty directory",
+            "nothing was changed; leave out --node-id, or give an empty log directory",
         )
 
 
@@ -348,7 +350,8 @@ def _refuse_other_cluster(place: str, cluster_id: str, welcome: JoinInfo) -> Non
     if cluster_id != welcome.cluster_id:
         raise Declined(
             f"{place} belongs to cluster {cluster_id}, but the connected cluster is {welcome.cluster_id}",
-            "nothing was changed; give an empty directory, or select the directory's cluster with -b",
+            "nothing was changed; give the new node an empty directory, "
+            f"or use -b to connect to cluster {cluster_id}, which {place} belongs to",
         )
 
 

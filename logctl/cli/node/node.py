@@ -145,7 +145,8 @@ def start(
 def _refuse_options_of_node_ids(options: StartingOptions, detach: bool, data: Path | None) -> None:
     if options.typed:
         raise UsageError(
-            "options such as -b, -C and --dry-run require a node id", "leave out these options when you give --config"
+            "options such as -b, -C and --dry-run require a node id",
+            "when you start a node with --config, leave out options such as -b, -C and --dry-run",
         )
     if detach:
         raise UsageError(
@@ -161,7 +162,8 @@ def _is_apache(engine: str | None, flags: ApacheFlags) -> bool:
         raise UsageError(f"--engine must be logctl or apache, not {engine!r}")
     if engine != "apache" and flags.given():
         raise UsageError(
-            f"{flags.given()[0]} applies only to Apache Kafka nodes", "add --engine apache, or leave out the option"
+            f"{flags.given()[0]} applies only to Apache Kafka nodes",
+            f"add --engine apache, or leave out {flags.given()[0]}",
         )
     return engine == "apache"
 
@@ -256,7 +258,7 @@ def format_(
         elif standalone or first is not None or users:
             raise UsageError(
                 "for an Apache Kafka node, the options --standalone, --initial-controllers and --user require --config",
-                "give --config FILE instead of --data, or leave out these options",
+                "give --config FILE instead of --data, or leave out --standalone, --initial-controllers and --user",
             )
         else:
             format_folder(data.absolute(), cluster_id, StartFlags(port, settings or ()), flags)
@@ -321,7 +323,7 @@ class LocalNodeItem(TypedDict):
     diary: Annotated[str | None, "path of the node's log file"]
     engine: Annotated[str, "the broker engine that runs the node: logctl or apache"]
     metadata_end: Annotated[int | None, "end offset of the node's metadata log"]
-    memory_bytes: Annotated[int | None, "memory used by the node's process"]
+    memory_bytes: Annotated[int | None, "memory used by the node's process, in bytes"]
     reason: Annotated[str | None, "why the node stopped, if its log has the reason"]
     settings: Annotated[
         dict[str, str], "settings given with -c and remembered for the next start; '(not shown)' for a secret"

@@ -201,7 +201,7 @@ class _Check:
         except UsageError:
             self.failures[name] = Declined(
                 f"{name}: the SSH host key is new, and there is no terminal to confirm the key",
-                f"verify the fingerprint on the machine, and add --accept {key.fingerprint}",
+                f"verify the SSH host key's fingerprint on the machine, and add --accept {key.fingerprint}",
             )
         return False
 

@@ -33,7 +33,7 @@ def start_local(
     if asked.log_format:
         raise UsageError(
             "--log-format works only when a single node is started directly from its data folder",
-            "give only one node id and --data DIR, or omit --log-format",
+            "give a single node id together with --data DIR, or omit --log-format",
         )
     return _start_as_change(options, node_ids, folder, names_cluster)
 

@@ -245,7 +245,7 @@ def _topics(
     for pattern, expression in expressions.items():
         matched = sorted(filter(expression.fullmatch, existing))
         if not matched:
-            raise OperationFailed(f"no topic matches {pattern}", "see `logctl topic list`")
+            raise OperationFailed(f"no topic matches {pattern}", "run `logctl topic list` to list the topics")
         chosen += matched
     return list(dict.fromkeys(chosen)), lambda name: any(pattern.fullmatch(name) for pattern in expressions.values())
 
@@ -292,7 +292,10 @@ def _with_offsets(options: ConsumeOptions, offsets: str | None, group: str | Non
     for word in offsets.split(","):
         found = re.fullmatch(r"([0-9]{1,9}):([0-9]{1,18})-([0-9]{1,18})", word.strip())
         if found is None or int(found[2]) > int(found[3]) or int(found[1]) in spans:
-            hint = "write PARTITION:FIRST-END, with FIRST at most END and each partition once: 0:100-200,3:0-50"
+            hint = (
+                "write each offset range as PARTITION:FIRST-END, with FIRST at most END and one range per partition: "
+                "--offsets 0:100-200,3:0-50"
+            )
             raise UsageError(f"--offsets: {word!r} is not a valid range", hint)
         spans[int(found[1])] = int(found[2]), int(found[3])
     return options._replace(partitions=tuple(spans), spans=spans)

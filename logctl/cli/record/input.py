@@ -124,7 +124,7 @@ def lines(
         if size_bytes > LINE_LIMIT_BYTES:
             raise UsageError(
                 f"a line of the input is longer than {LINE_LIMIT_BYTES >> 20} MiB",
-                "use --raw to send a whole input as one value",
+                "use --raw to send the whole input as the value of one record",
             )
     last = b"".join(parts)
     if last and not interrupts.pending:

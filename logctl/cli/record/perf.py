@@ -170,7 +170,7 @@ def _check(mode: Mode, topic: str | None, numbers: tuple[float | None, ...]) -> 
     if mode is Mode.CONSUME and topic is None:
         raise UsageError(
             "`logctl record perf consume` needs an existing topic",
-            "name a topic with --topic, or run `logctl record perf both`",
+            "name a topic with --topic, or run `logctl record perf both` to produce and then consume test records",
         )
     flags = ("-n", "--size", "--rate", "--batch-size", "--partitions")
     for flag, number in zip(flags, numbers, strict=True):

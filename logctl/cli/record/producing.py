@@ -175,5 +175,7 @@ def _raise_failures(tally: Tally) -> None:
         return
     more = [] if tally.failed <= len(tally.failures) else ["..."]
     if tally.acknowledged:
-        raise PartialFailure(f"{tally.failed:,} of {tally.taken:,} records were refused", tally.failures + more)
+        raise PartialFailure(
+            f"{tally.failed:,} of {tally.taken:,} records were refused and not produced", tally.failures + more
+        )
     raise OperationFailed("; ".join(tally.failures[:3] + more))

@@ -52,7 +52,7 @@ class VerifiedPartition(TypedDict):
     missing: Annotated[int, "number of offsets without a record: removed by compaction, or lost if a gap is reported"]
     out_of_order: Annotated[int, "number of records with an earlier timestamp than a preceding record; not an error"]
     wrong: Annotated[int, "number of findings that are errors"]
-    findings: Annotated[list[FoundFinding], "the partition's first 100 findings"]
+    findings: Annotated[list[FoundFinding], "the first 100 errors and notes from verifying the partition"]
 
 
 class SentValues(TypedDict):
@@ -237,7 +237,7 @@ def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | 
             output.note(said if finding.wrong else f"note: {said}")
         more = sum(check.problems.values()) - len(check.findings)
         if more:
-            output.note(f"{topic}-{number}: further findings that are not shown: {count_text(more)}")
+            output.note(f"{topic}-{number}: further verification findings, not shown: {count_text(more)}")
     if result is None:
         return
     counts: tuple[tuple[int, str, list[int]], ...] = (

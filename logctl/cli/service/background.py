@@ -40,7 +40,9 @@ def start_in_background(
             raise
     service = services.find_service(name)
     if service is None or service.pid != started.pid:
-        raise OperationFailed(f"service {name} ended right after its start", f"see `logctl service logs {name}`")
+        raise OperationFailed(
+            f"service {name} ended right after its start", f"see the service's log: `logctl service logs {name}`"
+        )
     where = f" at {service.url}" if service.url else ""
     note(f"service {name} is ready{where} (process {service.pid}, log in {services.service_log(name)})")
     if service.metrics_url:
@@ -94,12 +96,17 @@ def _wait_until_ready(started: Detached, timeout_s: float, early_output: IO[byte
             details += f"; the last error in its log: {failure}"
         raise DeadlineExceeded(
             f"the service was not ready after {timeout_s:g} s, and was stopped{details}",
-            f"allow more time with --timeout{f', or see `logctl service logs {name}`' if name else ''}",
+            "give the service more time to start with --timeout"
+            f"{f', or read its log with `logctl service logs {name}`' if name else ''}",
         ) from None
     except LogctlError as error:
         early_output.seek(0)
         printed = "; ".join(early_output.read().decode(errors="replace").splitlines()[-2:])
-        error.hint = error.hint or (f"see `logctl service logs {name}`" if name else printed and f"output: {printed}")
+        error.hint = error.hint or (
+            f"see the service's log: `logctl service logs {name}`"
+            if name
+            else printed and f"the service's last output: {printed}"
+        )
         raise
     return name
 

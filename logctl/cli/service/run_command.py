@@ -213,7 +213,7 @@ def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> Ser
     if writes and found.context is not None and found.context.guard == "read-only":
         raise Declined(
             f"context {found.context.name} is read-only, and this service writes to the cluster",
-            "use a context that allows changes",
+            "run the service with a context that is not read-only",
         )
     return ServiceCall(target, found, ask)
 

@@ -44,7 +44,7 @@ class ListedService(TypedDict):
     context: Annotated[str | None, "the context that the service was started with"]
     data: Annotated[str | None, "the data folder of the `logctl up` command that started the service"]
     started_ms: Annotated[int | None, "start time of the service's process, ms since 1970"]
-    log: Annotated[str, "path of the log file"]
+    log: Annotated[str, "path of the service's log file"]
     problem: Annotated[str | None, "the service's current problem, such as why it failed to start or is restarting"]
     advice: Annotated[str | None, "what to do about the service's problem"]
     metrics_url: Annotated[
@@ -151,7 +151,10 @@ def stop_command(
 
     timeout_s = parse_timeout_s(timeout)
     if bool(names) == every:
-        raise UsageError("name the services to stop, or give --all", "`logctl service list` shows the services")
+        raise UsageError(
+            "name the services to stop, or give --all",
+            "`logctl service list` shows the logctl services on this machine",
+        )
     found = {name: services.find_service(name) for name in names or ()}
     for name in (name for name, service in found.items() if service is None):
         if not services.service_folder(name).exists():
@@ -159,11 +162,11 @@ def stop_command(
         note(f"service {name} is not running")
     chosen = services.all_services() if every else [service for service in found.values() if service]
     if every and not chosen:
-        note("no service is running")
+        note("no logctl service is running on this machine")
     stop_services(chosen, timeout_s, force=force)
 
 
 def _unknown(name: str) -> OperationFailed:
     known = ", ".join(service.name for service in services.all_services())
     hint = f"the services are: {known}" if known else "no service is running on this machine"
-    return OperationFailed(f"there is no service {name}", hint)
+    return OperationFailed(f"there is no logctl service {name} on this machine", hint)

@@ -156,7 +156,7 @@ def _confirmed(run: ChangeRun, flags: ChangeFlags) -> Answer:
     try:
         return confirm(run, yes=flags.yes, name=flags.confirmed)
     except KeyboardInterrupt:
-        output.note("interrupted: nothing was changed")
+        output.note("the command was interrupted; nothing was changed")
         raise
 
 

@@ -278,7 +278,7 @@ def required(value: Any, sentence: str) -> Any:
     """The value, which a change's command cannot do without unless --plan is given. Raises UsageError with `sentence`
     ('no topic was named')."""
     if value is None or value in ("", [], ()):
-        raise UsageError(sentence, "see --help of this command")
+        raise UsageError(sentence, "add --help to see the command's arguments and options")
     return value
 
 
@@ -363,7 +363,7 @@ def _with_mirror_target(common: dict[str, Any]) -> dict[str, Any]:
 
     for name, flag, variable in (("bootstrap", "-b", "LOGCTL_BOOTSTRAP_SERVER"), ("context", "-C", "LOGCTL_CONTEXT")):
         if common[name] and common[name] != os.environ.get(variable):
-            raise UsageError(f"--to and {flag} both name the target cluster", "give only one of these options")
+            raise UsageError(f"--to and {flag} both name the target cluster", f"give either --to or {flag}, not both")
     named = named_cluster(common["mirror_target"])
     return common | {"bootstrap": named.bootstrap, "context": named.context}
 

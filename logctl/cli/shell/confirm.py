@@ -47,7 +47,8 @@ def approved(question: str, on: str) -> bool:
     """The operator's answer at the terminal. Raises Declined where there is none."""
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
         raise Declined(
-            f"approval is required, but there is no terminal: {question}", "add --approve, or continue in a terminal"
+            f"approval is required, but there is no terminal: {question}",
+            "add --approve, or run the command in a terminal to answer the approval prompt",
         )
     return _answer(f"{neutral(question)} [y/N]{_on(on)} ").lower() in ("y", "yes")
 

@@ -39,7 +39,8 @@ def complaint(error: Any) -> UsageError:
         meant = _meant(path.split()[1:], unknown[2])
         if meant:
             return UsageError(unknown[1], f"did you mean {meant}?")
-    return UsageError(sentence, _REPLACED.get(getattr(error, "option_name", ""), f"see `{path} --help`"))
+    usage = f"see `{path} --help` for the usage"
+    return UsageError(sentence, _REPLACED.get(getattr(error, "option_name", ""), usage))
 
 
 def _meant(nouns: list[str], word: str) -> str:

@@ -21,7 +21,11 @@ Bootstrap = Annotated[
 ContextName = Annotated[
     str | None,
     typer.Option(
-        "-C", "--context", metavar="NAME", envvar="LOGCTL_CONTEXT", help="Context to use; see `logctl context list`."
+        "-C",
+        "--context",
+        metavar="NAME",
+        envvar="LOGCTL_CONTEXT",
+        help="Context to use; `logctl context list` lists the contexts.",
     ),
 ]
 MirrorTarget = Annotated[

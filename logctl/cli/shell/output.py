@@ -67,7 +67,7 @@ def lay_out(view: View, layout: Layout) -> None:
         flush()
         note(
             f"columns not shown at a terminal width of {terminal_width()}: {', '.join(left_out)}; "
-            "see -o wide or --columns"
+            "show them with -o wide or --columns"
         )
 
 
@@ -119,7 +119,7 @@ def _titled(columns: Sequence[Column], title: str) -> Column:
         if column.title == wanted:
             return column
     known = ", ".join(column.title.lower() for column in columns)
-    raise UsageError(f"this listing has no column {title!r}", f"available columns: {known}")
+    raise UsageError(f"this command's output has no column {title!r}", f"available columns: {known}")
 
 
 def sorted_by(view: View, layout: Layout) -> View:
@@ -182,7 +182,7 @@ def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:
 def finish(errors: Mapping[str, LogctlError]) -> None:
     """After a listing was shown: what could not be determined, each on its line. Raises PartialFailure then."""
     if errors:
-        raise PartialFailure("the result is incomplete", [str(error) for error in errors.values()])
+        raise PartialFailure("the command's output is incomplete", [str(error) for error in errors.values()])
 
 
 def as_json(document: object) -> str:

@@ -85,7 +85,7 @@ class PlaybookAccount:
                 self._pulse.stop()
                 events.close()
         except KeyboardInterrupt:
-            output.note("interrupted" if self.run_id else "interrupted: nothing was changed")
+            output.note("interrupted" if self.run_id else "the command was interrupted; nothing was changed")
             if self.run_id:
                 output.note(f"hint: {self._way_on()}")
             raise
@@ -98,7 +98,7 @@ class PlaybookAccount:
                 output.write_document(_document(self.run_id), self._form)
 
     def _way_on(self) -> str:
-        goes_on = f"continue with `logctl playbook resume {self.run_id}`"
+        goes_on = f"continue the playbook run with `logctl playbook resume {self.run_id}`"
         return f"{goes_on}, or undo the completed steps with `logctl playbook rollback {self.run_id}`"
 
     def _show(self, event: PlaybookEvent) -> None:

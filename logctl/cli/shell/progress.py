@@ -94,12 +94,12 @@ class Account:
         elif isinstance(event, Unjournalled):
             self._pulse.print_line(f"warning: {event.sentence}")
         elif isinstance(event, Unwritten):
-            self._pulse.print_line(f"warning: all steps are done, but {event.error.message}")
+            self._pulse.print_line(f"warning: all steps of the change are done, but {event.error.message}")
 
     def interrupted(self) -> None:
         """After Ctrl-C: what was done, what was not, and how to go on."""
         if not self.begun:
-            output.note("interrupted: nothing was changed")
+            output.note("the command was interrupted; nothing was changed")
             return
         done = {event.change.resource for event in self.seen}
         sent = [one for one in self.accepted if one not in done]
@@ -119,7 +119,7 @@ class Account:
             error.hint = "; ".join(filter(None, [error.hint, self.how_to_go_on()]))
 
     def how_to_go_on(self) -> str:
-        going = f"continue with `logctl audit resume {self.plan_id}`"
+        going = f"continue the unfinished change with `logctl audit resume {self.plan_id}`"
         if any(step.undo is not None for step in self.plan.steps):
             going += f", or undo the completed steps with `logctl audit undo {self.plan_id}`"
         return going

@@ -14,7 +14,7 @@ def ask_unseen(purpose: str) -> str:
     """What is typed at the terminal, which does not show it; asked once in a process. stdin may be something else: the
     terminal itself is read. Raises UsageError where there is none."""
     if not (sys.stderr.isatty() and _has_terminal()):
-        raise UsageError(f"{purpose}: there is no terminal for the prompt")
+        raise UsageError(f"{purpose}: there is no terminal in which to ask for this secret")
     import getpass
 
     return getpass.getpass(f"{purpose} (not shown): ")

@@ -174,7 +174,7 @@ class NameResultWriter(ResultWriter):
         if len(names) > 1 and "name" not in names:
             raise UsageError(
                 f"-o name prints one column, but the result has {len(names)} columns and none is called 'name'",
-                "select one column, or use -o csv",
+                "SELECT only one column for -o name, or print all columns with -o csv",
             )
         self._index = names.index("name") if "name" in names else 0
 

@@ -25,7 +25,11 @@ _REGISTRY_TIMEOUT_S: Final = 15.0
 
 _StateDir = Annotated[
     str | None,
-    typer.Option("--state-dir", metavar="DIR", help="Folder for query state. Default: ~/.local/state/logctl/sql."),
+    typer.Option(
+        "--state-dir",
+        metavar="DIR",
+        help="Folder for the local state of continuous SQL queries. Default: ~/.local/state/logctl/sql.",
+    ),
 ]
 _Memory = Annotated[str, typer.Option("--memory", metavar="SIZE", help="Memory limit of each query, such as 2GiB.")]
 _SessionTimeout = Annotated[
@@ -99,7 +103,7 @@ def _refuse_masks(call: ServiceCall) -> None:
     if record_settings(call.target, call.approach).masks:
         raise Declined(
             "masking rules apply to this cluster, but the SQL service copies records unmasked",
-            "run the service with a context that has no masking rules",
+            "run the SQL service with a context that has no masking rules",
         )
 
 

@@ -56,5 +56,5 @@ def statements_of(text: str, source: str) -> list[ScriptStatement]:
 
 def _required(statements: list[ScriptStatement], source: str) -> list[ScriptStatement]:
     if not statements:
-        raise UsageError(f"{source} contains no statement", 'example: logctl sql "SHOW TOPICS"')
+        raise UsageError(f"{source} contains no statement", 'give a SQL statement, as in: logctl sql "SHOW TOPICS"')
     return statements

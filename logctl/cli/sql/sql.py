@@ -145,7 +145,8 @@ def _prompt(common: StatementOptions, options: SqlOptions) -> int:
     if options.parquet_file is not None or common.flags.exit_code:
         flag = "--exit-code" if common.flags.exit_code else "--parquet"
         raise UsageError(
-            f"{flag} cannot be used at the interactive SQL prompt", "give the statement as an argument, or with --file"
+            f"{flag} cannot be used at the interactive SQL prompt",
+            "give the SQL statement as an argument, or with --file",
         )
     require_packages("the SQL prompt", {"prompt_toolkit": "prompt-toolkit"})
     from logctl.cli.sql.cluster_names import ClusterSqlNames
@@ -179,7 +180,7 @@ def _memory_bytes(text: str) -> int:
 
     size = size_bytes(text)
     if size is None or not _MEMORY_BYTES_RANGE.start <= size < _MEMORY_BYTES_RANGE.stop:
-        raise UsageError(f"--memory {text}: expected a size from 64MiB to 1024TiB", "write a size such as 2GiB")
+        raise UsageError(f"--memory {text}: expected a size from 64MiB to 1024TiB", "give --memory a size such as 2GiB")
     return int(size)
 
 
@@ -207,7 +208,7 @@ def _parquet_file(name: str | None, overwrite: bool) -> Path | None:
     if not os.path.isdir(path.parent):
         raise UsageError(f"--parquet: the folder {path.parent} does not exist")
     if os.path.lexists(path) and not overwrite:
-        raise UsageError(f"--parquet: {name} exists", "add --overwrite to replace the file, or choose another name")
+        raise UsageError(f"--parquet: {name} exists", f"add --overwrite to replace {name}, or name another file")
     return path
 
 

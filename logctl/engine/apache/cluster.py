@@ -141,7 +141,9 @@ class ApacheNodes:
         for member, node in nodes.items():
             holder = local_nodes.lock_holder(node.data)
             if holder is not None:
-                raise Declined(f"another node uses {node.data}: process {holder}", "stop the other node first")
+                raise Declined(
+                    f"another node uses {node.data}: process {holder}", f"first stop the node that uses {node.data}"
+                )
             _refuse_other_directories(node.data, self.layout.cluster_id, member.node_id)
             node.refuse_taken_ports()
 

@@ -159,7 +159,7 @@ def load(data: Path) -> ApacheLayout | None:
         document = json.loads(path.read_text(encoding="utf-8"))
         if document["form"] != _FORM:
             raise UsageError(
-                f"{path} was written by a newer logctl", "upgrade logctl to the version that wrote the file"
+                f"{path} was written by a newer logctl", f"upgrade logctl to the version that wrote {path}"
             )
         return _layout(document)
     except FileNotFoundError:
@@ -169,7 +169,7 @@ def load(data: Path) -> ApacheLayout | None:
     except (ValueError, TypeError, KeyError) as error:
         raise UsageError(
             f"{path} does not describe the nodes of {data} ({type(error).__name__}: {error})",
-            "restore the file from a backup; for a single node you can instead move the file away: "
+            f"restore {path.name} from a backup; for a single node you can instead move that file away: "
             "`logctl up --engine apache` then starts the node with its existing data",
         ) from error
 
@@ -314,7 +314,7 @@ def _same_shape(before: ApacheLayout, options: ApacheOptions) -> ApacheLayout:
         now = "separate" if separate else "combined"
         raise UsageError(
             f"this cluster was created with --controllers {now}, which cannot be changed",
-            "use another --data folder for another cluster",
+            "to use another --controllers value, create a new cluster in another --data folder",
         )
     return before
 

@@ -312,7 +312,7 @@ class ApacheNode:
         if "controller" in self.roles:
             refuse_taken(
                 self.controller_port,
-                "stop the program that uses the port: the controller quorum needs this port",
+                f"stop the program that uses port {self.controller_port}: the controller quorum needs this port",
                 self.host,
             )
 

@@ -126,7 +126,8 @@ def refuse_untranslated(settings: Mapping[str, str]) -> None:
     if URL_SETTING in settings and PLUGIN_CLASS not in settings and own_url(store_settings(settings)):
         raise UsageError(
             f"Apache Kafka does not have the setting {URL_SETTING}, and could not read the segments in tiered storage",
-            f"add --translate, or set {PLUGIN_CLASS} and the other settings of a plugin",
+            "add --translate to convert the node's settings for Apache Kafka, "
+            f"or set {PLUGIN_CLASS} and the other settings of a tiered storage plugin",
         )
 
 
@@ -177,7 +178,10 @@ def _plugin_settings(texts: Mapping[str, str], report: Callable[[str], None], ma
         return settings
     url = parse_url(own_url(texts))
     if not makes_folder and not Path(url.path).is_dir():
-        hint = "mount the folder's volume or move the folder back; create an empty folder only if nothing was uploaded"
+        hint = (
+            "mount the volume of the tiered storage folder, or move the folder back; create an empty folder only if "
+            "no segment has been uploaded yet"
+        )
         raise UsageError(f"the tiered storage folder {url.path} does not exist", hint)
     if key_prefix := url.parameters.get("key_prefix"):
         settings["rsm.config.key.prefix"] = key_prefix

@@ -55,7 +55,7 @@ def _replaced(entry: ConfigFileEntry, known: Mapping[str, str]) -> ConfigFileEnt
         try:
             return _provider(name, known)(path, key)
         except (_NothingThereError, UsageError) as reason:
-            hint = f"write the value directly, or correct the reference or {_PROVIDERS}"
+            hint = f"write the value of {entry.name} directly, or correct its config provider reference or {_PROVIDERS}"
             raise UsageError(f"{entry.place}: {entry.name} refers to {reference[0]}, but {reason}", hint) from None
 
     text, references = _REFERENCE.subn(value, entry.text)

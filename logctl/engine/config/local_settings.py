@@ -30,7 +30,7 @@ def check_count(count: int) -> None:
     if not 1 <= count <= MOST:
         raise UsageError(
             f"--nodes {count}: the bundled engine runs 1 to {MOST} nodes",
-            "choose a number in that range, or add --engine apache",
+            f"set --nodes to a number from 1 to {MOST}, or add --engine apache",
         )
 
 
@@ -96,7 +96,7 @@ def with_free_ports(layout: ClusterLayout, running: Collection[int]) -> ClusterL
     moved = [before.inner_port for before, after in voters if before.inner_port != after.inner_port]
     if moved and 2 * len(moved) >= len(voters):
         refuse_taken(
-            moved[0], "stop the program that uses the port: the nodes connect to each other on that port"
+            moved[0], f"stop the program that uses port {moved[0]}: the nodes connect to each other on that port"
         )
     return layout._replace(members=tuple(members))
 
@@ -196,6 +196,6 @@ def check_log_dirs(settings: Settings, log_dir: Path) -> None:
         raise UsageError(
             f"{settings.place(name)}: node {settings.node_id} must keep its metadata in {log_dir}, or `logctl down` "
             "would not find the node",
-            f"for a single node, list that directory first: -c log.dirs={log_dir},OTHER_DIR; otherwise use "
+            f"for a single node, list the metadata directory first: -c log.dirs={log_dir},OTHER_DIR; otherwise use "
             "`logctl node start --config FILE`",
         )

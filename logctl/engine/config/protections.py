@@ -22,16 +22,20 @@ def _classes(*names: str) -> tuple[str, ...]:
     return tuple(f"org.apache.kafka.common.security.{name}" for name in names)
 
 
-_OPENSSL: Final = "remove the setting, and restrict TLS with ssl.enabled.protocols and ssl.cipher.suites"
+_OPENSSL: Final = (
+    "remove the unsupported security setting, and restrict TLS with ssl.enabled.protocols and ssl.cipher.suites"
+)
 PROTECTIONS: Final = {
     "authorizer.class.name": Protection(f"set authorizer.class.name={STANDARD}", (STANDARD,)),
-    "principal.builder.class": Protection("use ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules"),
+    "principal.builder.class": Protection(
+        "map principal names with ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules"
+    ),
     "create.topic.policy.class.name": Protection("restrict topic creation with ACLs for the `create` operation"),
     "alter.config.policy.class.name": Protection("restrict config changes with ACLs for the `alter-configs` operation"),
-    "client.quota.callback.class": Protection("use `logctl quota set`"),
+    "client.quota.callback.class": Protection("set client quotas with `logctl quota set`"),
     "max.decompressed.message.bytes": Protection("use message.max.bytes, which limits the compressed size of a batch"),
     "sasl.server.callback.handler.class": Protection(
-        "use SCRAM users, the users in sasl.jaas.config, or sasl.oauthbearer.jwks.endpoint.url",
+        "authenticate clients with SCRAM users, the users in sasl.jaas.config, or sasl.oauthbearer.jwks.endpoint.url",
         _classes(
             "authenticator.SaslServerCallbackHandler",
             "oauthbearer.OAuthBearerValidatorCallbackHandler",
@@ -41,7 +45,7 @@ PROTECTIONS: Final = {
         ),
     ),
     "sasl.oauthbearer.jwt.validator.class": Protection(
-        "use sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience",
+        "validate OAuth tokens with sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience",
         _classes("oauthbearer.BrokerJwtValidator"),
     ),
     "security.providers": Protection(_OPENSSL),

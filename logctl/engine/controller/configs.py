@@ -85,7 +85,7 @@ def _decide(controller: Controller, parts: list[Any], wanted: Wanted) -> tuple[l
         resource = (part.resource_type, part.resource_name)
         try:
             if times[resource] > 1:
-                raise WireError(errors.INVALID_REQUEST, "A resource is named more than once in the request")
+                raise WireError(errors.INVALID_REQUEST, "A config resource is named more than once in the request")
             kind = kind_of(part.resource_type)
             kind.check_name(controller, part.resource_name)
             now = controller.image.configs.get(resource, EMPTY)
@@ -170,7 +170,7 @@ def _change(list_default: ListDefault, after: dict[str, str], config: Any) -> No
 
 def _given(config: Any) -> str:
     if config.value is None:
-        raise WireError(errors.INVALID_REQUEST, f"A value is needed for {config.name}")
+        raise WireError(errors.INVALID_REQUEST, f"A value is needed for config {config.name}")
     value: str = config.value
     return value
 

@@ -118,7 +118,7 @@ class Draft:
     def remove_topic(self, topic_id: bytes) -> None:
         name = self.own("topic_names").pop(topic_id, None)
         if name is None:
-            raise InconsistentRecord(f"the topic with id {topic_id.hex()} is removed but does not exist")
+            raise InconsistentRecord(f"a metadata record removes the unknown topic id {topic_id.hex()}")
         del self.own("topics")[name]
         self._open_topics.pop(topic_id, None)
         if (ResourceType.TOPIC, name) in self.see("configs"):
@@ -250,7 +250,7 @@ def _feature(draft: Draft, record: Any) -> None:
 def _producer_ids(draft: Draft, record: Any) -> None:
     if record.next_producer_id < draft.next_producer_id:
         raise InconsistentRecord(
-            f"a record lowers the next producer id from {draft.next_producer_id} to {record.next_producer_id}"
+            f"a metadata record lowers the next producer id from {draft.next_producer_id} to {record.next_producer_id}"
         )
     draft.next_producer_id = record.next_producer_id
 
@@ -273,7 +273,7 @@ def _register_broker(draft: Draft, record: Any) -> None:
 
 def _unregister_broker(draft: Draft, record: Any) -> None:
     if draft.own("brokers").pop(record.broker_id, None) is None:
-        raise InconsistentRecord(f"a record unregisters broker {record.broker_id}, which is not registered")
+        raise InconsistentRecord(f"a metadata record unregisters broker {record.broker_id}, which is not registered")
 
 
 def _fence(draft: Draft, record: Any) -> None:
@@ -355,7 +355,7 @@ def _acl(draft: Draft, record: Any) -> None:
 
 def _remove_acl(draft: Draft, record: Any) -> None:
     if draft.own("acls").pop(bytes(record.id), None) is None:
-        raise InconsistentRecord(f"the ACL with id {record.id.hex()} is removed but does not exist")
+        raise InconsistentRecord(f"a metadata record removes the unknown ACL id {record.id.hex()}")
 
 
 _SCRAM: Final = 11

@@ -142,7 +142,7 @@ _TABLE: Final = (
     config(
         "message.timestamp.type", "string", "CreateTime", one_of("CreateTime", "LogAppendTime"),
         "log.message.timestamp.type",
-        "* Whether a record keeps the producer's timestamp or gets the time of its append.",
+        "* Whether a record keeps the producer's timestamp or gets the time at which the broker appends it.",
     ),
     config(
         "min.cleanable.dirty.ratio", "double", "0.5", between(0, 1), "log.cleaner.min.cleanable.ratio",
@@ -279,7 +279,7 @@ def _for_all(line: ConfigDefinition) -> Check:
 
 
 def _some_time(value: int) -> str | None:
-    return None if value else "this value would delete every record at once; use -1 for unlimited retention"
+    return None if value else "a retention time of 0 would delete every record at once; use -1 for unlimited retention"
 
 
 _CHECKS_FOR_ALL: Final[dict[str, Check]] = {"retention.ms": _some_time, "flush.ms": anything}

@@ -33,7 +33,7 @@ def check_certificates(own: ListenerSettings, before: SecuredListener, after: Se
     if lost and not own.value("ssl.allow.san.changes"):
         raise UsageError(
             f"listener {own.name}: the new certificate is not valid for these hosts: {', '.join(sorted(lost))}",
-            "Issue the certificate with the old host names; to drop them, restart the node or set "
+            "Issue the new certificate with the old one's host names; to drop host names, restart the node or set "
             "ssl.allow.san.changes=true",
         )
 

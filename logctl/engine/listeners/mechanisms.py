@@ -73,7 +73,7 @@ class ListenerMechanisms:
         if not url:
             raise UsageError(
                 "sasl.oauthbearer.jwks.endpoint.url is not set",
-                "set the URL of the identity provider's signing keys (JWKS)",
+                "set sasl.oauthbearer.jwks.endpoint.url to the URL of the identity provider's signing keys (JWKS)",
             )
         for expected, waiver in (
             ("sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer"),
@@ -104,7 +104,7 @@ def _kerberos(own: ListenerSettings) -> Callable[[], ServerExchange]:
     if not options.get("keyTab") or not options.get("principal"):
         raise UsageError(
             f"listener.name.{own.name.lower()}.gssapi.sasl.jaas.config lacks the option keyTab or principal",
-            "set keyTab and principal, or choose other mechanisms: sasl.enabled.mechanisms=SCRAM-SHA-512",
+            "set the JAAS options keyTab and principal, or do without GSSAPI: sasl.enabled.mechanisms=SCRAM-SHA-512",
         )
     from logctl.security.sasl.kerberos import KerberosAcceptor
 

@@ -155,14 +155,14 @@ def _login(own: ListenerSettings, *, of_controller: bool) -> SaslLogin:
         raise UsageError(
             f"{setting}: controllers cannot log in to each other with {mechanism}, because its credentials are in the "
             "metadata log, which needs an elected leader first",
-            "use PLAIN over TLS, or client certificates: ssl.client.auth=required",
+            "between controllers, use SASL PLAIN over TLS, or client certificates: ssl.client.auth=required",
         )
     options = own.login_module(mechanism)
     if not options.get("username") or not options.get("password"):
         name = f"listener.name.{own.name.lower()}.{mechanism.lower()}.sasl.jaas.config"
         raise UsageError(
             f"{name} has no username and password for this node's login to other nodes",
-            "add the options username and password to that setting",
+            f"add the options username and password to {name}",
         )
     return Login(mechanism, options["username"], Secret(options["password"]))
 

@@ -60,7 +60,7 @@ class ListenerReload:
                 self._listeners[name] = self._replacement(self._settings, before)
             except UsageError as error:
                 self._refusing.add(name)
-                self._log_event("settings", f"{error.message}. The listener is unchanged. {error.hint}".strip())
+                self._log_event("settings", f"{error.message}. Listener {name} is unchanged. {error.hint}".strip())
             else:
                 changed = True
                 self._refusing.discard(name)

@@ -35,7 +35,9 @@ def of_quotas(quotas: ClientQuotas, now_ms: int) -> Iterator[Family | None]:
     """The clients that are nearest to their limits, and the number of all."""
     labels = ("quota", "user", "client_id", "ip")
     ratios = Family("logctl_quota_usage_ratio", "gauge", "A client's recent usage as a fraction of its quota.", labels)
-    clients = Family("logctl_quota_clients", "gauge", "Recently active clients that have a quota.", ("quota",))
+    clients = Family(
+        "logctl_quota_clients", "gauge", "Number of recently active clients that have a quota.", ("quota",)
+    )
     for table in (quotas.produce, quotas.fetch, quotas.time, quotas.mutations, quotas.connections):
         if table is None:
             continue
@@ -59,9 +61,9 @@ def of_cleaner(cleaner: LogCleaner) -> list[Family]:
     return [
         counter("cleaner_rounds", "Finished log compaction runs.", totals.rounds),
         counter("cleaner_failures", "Failed log compaction runs.", totals.failures),
-        counter("cleaner_seconds", "Total duration of finished log compaction runs.", totals.took_ms / 1000),
-        counter("cleaner_input_bytes", "Total size of segments before their compaction.", totals.before_bytes),
-        counter("cleaner_output_bytes", "Total size of segments after their compaction.", totals.after_bytes),
+        counter("cleaner_seconds", "Total seconds spent in finished log compaction runs.", totals.took_ms / 1000),
+        counter("cleaner_input_bytes", "Total bytes of segments before their compaction.", totals.before_bytes),
+        counter("cleaner_output_bytes", "Total bytes of segments after their compaction.", totals.after_bytes),
         gauge("cleaner_uncleanable_partitions", "Partitions whose last log compaction failed.", failed),
     ]
 
@@ -79,7 +81,7 @@ def of_transactions(coordinator: TransactionCoordinator, now_ms: int) -> list[Fa
     return [
         ended,
         gauge("transactions_open", "Unfinished transactions that this broker coordinates.", len(starts_ms)),
-        gauge("transaction_oldest_age_seconds", "Age of the oldest unfinished transaction.", age_ms / 1000),
+        gauge("transaction_oldest_age_seconds", "Age of the oldest unfinished transaction, in seconds.", age_ms / 1000),
     ]
 
 

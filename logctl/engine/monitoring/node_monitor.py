@@ -72,7 +72,7 @@ class NodeMonitor:
             raise UsageError(error.message + (f"; the port is used by {owner}" if owner else ""), error.hint) from error
 
     def _endpoint_at(self, port: int) -> MetricsEndpoint:
-        hint = f"free the address, or choose another one with `logctl up --metrics-port` or the setting {SETTING}"
+        hint = f"free the metrics port, or choose another with `logctl up --metrics-port` or the setting {SETTING}"
         return MetricsEndpoint(
             self._host, port, collect=self._collect, health=self._health, ready=self._ready, hint=hint
         )
@@ -139,7 +139,7 @@ class NodeMonitor:
                     self._loop.call_soon(self._advance, reading, families, done)
                     return
         except Exception:
-            self._server.report_exception("Reading the metrics failed")
+            self._server.report_exception("Reading this node's metrics failed")
             if done.set_running_or_notify_cancel():
                 done.set_exception(OperationFailed("reading the metrics failed; the node's log has the cause"))
         else:

@@ -47,18 +47,18 @@ def of_server(server: Server, listeners: Iterable[str], idle_ratio: float) -> li
         ),
         counter("request_faults", "Requests that ended in an internal fault of the node.", totals.requests_failed),
         counter("throttles", "Times that a client was throttled for exceeding a quota.", totals.throttles),
-        counter("throttle_seconds", "Total time that clients were throttled by quotas.", totals.throttled_ms / 1000),
+        counter("throttle_seconds", "Total seconds that clients were throttled by quotas.", totals.throttled_ms / 1000),
         counter("write_failures", "Failed writes to partition logs.", totals.write_failures),
         counter("flushes", "Disk flushes started; one flush can cover several logs.", totals.flushes),
         Family(
-            "logctl_flush_duration_seconds", "histogram", "Duration of a disk flush, which can cover several logs."
+            "logctl_flush_duration_seconds", "histogram", "Seconds per disk flush, which can cover several logs."
         ).add(totals.flush_times),
     ]
 
 
 def of_requests(times: RequestTimes) -> list[Family]:
     counts = Family("logctl_requests_total", "counter", "Received requests.", ("api",))
-    seconds = Family("logctl_request_duration_seconds", "histogram", "Time from request to response.", ("api",))
+    seconds = Family("logctl_request_duration_seconds", "histogram", "Seconds from request to response.", ("api",))
     for api_key, count in times.counts.items():
         counts.add(count, API[api_key].name)
         seconds.add(times.seconds[api_key].copy(), API[api_key].name)
@@ -67,8 +67,8 @@ def of_requests(times: RequestTimes) -> list[Family]:
 
 def of_disks(directories: Sequence[LogDir]) -> list[Family]:
     """Not on the loop: a failing disk may take long to answer."""
-    free = Family("logctl_log_dir_free_bytes", "gauge", "Free space on the log directory's volume.", ("log_dir",))
-    total = Family("logctl_log_dir_size_bytes", "gauge", "Size of the log directory's volume.", ("log_dir",))
+    free = Family("logctl_log_dir_free_bytes", "gauge", "Free bytes on the log directory's volume.", ("log_dir",))
+    total = Family("logctl_log_dir_size_bytes", "gauge", "Size in bytes of the log directory's volume.", ("log_dir",))
     for directory in directories:
         try:
             total_bytes, free_bytes = (None, None) if directory.failed else directory.disk.space(directory.path)

@@ -24,7 +24,9 @@ def free_port(wanted: int) -> int:
             except OSError:
                 continue
             return int(probe.getsockname()[1])
-    raise OperationFailed("there is no free port on 127.0.0.1", "stop a program that listens on a local port")
+    raise OperationFailed(
+        "there is no free port on 127.0.0.1", "to free a port, stop a program that listens on 127.0.0.1"
+    )
 
 
 def distinct_ports(planned: Iterable[int] = ()) -> Callable[[int], int]:

@@ -152,7 +152,7 @@ class Server:
             address = f"{listener.host}:{listener.port}"
             raise UsageError(
                 f"cannot listen on {address}: {problem.strerror or problem}",
-                "stop the program that uses the port, or choose another port",
+                f"stop the program that uses port {listener.port}, or give listener {listener.name} another port",
             ) from None
         self._flusher = Flusher(loop.call_soon_threadsafe, self._flush_done, self.metrics.flush_times)
         self._metadata_flusher = Flusher(loop.call_soon_threadsafe, self._note_flushed)

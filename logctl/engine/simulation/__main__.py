@@ -35,7 +35,7 @@ def new_world(
 def main(arguments: list[str] | None = None) -> int:
     """The exit code: 0 when every invariant held, else 1."""
     parser = argparse.ArgumentParser(prog="python -m logctl.engine.simulation", description=__doc__)
-    parser.add_argument("--seed", type=int, required=True, help="random seed; the same seed repeats the same run")
+    parser.add_argument("--seed", type=int, required=True, help="random seed; the same seed repeats a simulation")
     parser.add_argument(
         "--events", type=int, default=EVENTS, help=f"number of random events in a single-node run (default: {EVENTS})"
     )

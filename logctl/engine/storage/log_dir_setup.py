@@ -37,7 +37,7 @@ class LogDirSetup:
         if not {"node.id", "broker.id"} & set(settings.given):
             raise UsageError("node.id is not set", "give each node of the cluster a unique id, for example node.id=1")
         if not settings.log_dirs:
-            raise UsageError("log.dirs is not set", "name the directory for data: log.dirs=/var/lib/logctl")
+            raise UsageError("log.dirs is not set", "name the node's log directory: log.dirs=/var/lib/logctl")
         wanted = [settings.metadata_dir, *settings.log_dirs]
         self.paths = list(dict.fromkeys(os.path.abspath(path) for path in wanted))
         self._node_id = settings.node_id
@@ -58,13 +58,13 @@ class LogDirSetup:
         except OSError as error:
             raise OperationFailed(
                 f"cannot use the log directory {path}: {error.strerror}",
-                "name a directory that this user may write to, with --data DIR or log.dirs",
+                "name a log directory that this user may write to, with --data DIR or log.dirs",
             ) from error
         if lock is None:
             holder = local_nodes.lock_holder(Path(path))
             raise Declined(
                 f"another node uses {path}" + (f": process {holder}" if holder else ""),
-                "stop the other node first, or give this node a directory of its own",
+                f"stop the node that uses {path}, or give this node a log directory of its own",
             )
         self._locks.append(lock)
 

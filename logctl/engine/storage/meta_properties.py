@@ -57,7 +57,7 @@ def read_identity(disk: Disk, path: str) -> Identity | None:
     except ValueError as problem:
         raise UsageError(
             f"{file} does not identify the log directory: {problem}",
-            "Nothing was changed. Restore the file from a backup, or write it again: version=1, cluster.id=..., "
+            "Nothing was changed. Restore meta.properties from a backup, or write it again: version=1, cluster.id=..., "
             f"node.id=..., directory.id=... ({META_PROPERTIES} of the node's other directories has the first "
             "three values)",
         ) from None
@@ -167,13 +167,13 @@ def parse_controllers(text: str, listener: str) -> VoterSet:
         if match is None:
             raise UsageError(
                 f"the initial controller {item!r} does not have the form ID@HOST:PORT:DIRECTORY",
-                "for DIRECTORY, give the 22-character directory.id",
+                "in ID@HOST:PORT:DIRECTORY, DIRECTORY is the controller's 22-character directory.id",
             )
         node_id, host, port, directory = match.groups()
         address = VoterEndpoint(listener, host.strip("[]"), int(port))
         voters.append(VoterNode(int(node_id), uuid_from_text(directory), (address,)))
     if len({voter.node_id for voter in voters}) < len(voters):
-        raise UsageError("a node is named twice among the initial controllers", "list each controller once")
+        raise UsageError("a node is named twice among the initial controllers", "list each initial controller once")
     return VoterSet(voters)
 
 
@@ -201,7 +201,7 @@ def _refuse_strange_files(disk: Disk, path: str) -> None:
         raise UsageError(
             f"{path} has no {META_PROPERTIES} but is not empty: it holds {strange[0]}"
             + (f" and {len(strange) - 1} more" if len(strange) > 1 else ""),
-            "Give an empty directory. If the directory belongs to a node, restore its meta.properties",
+            "Use an empty log directory. If the directory belongs to a node, restore its meta.properties",
         )
 
 
@@ -214,12 +214,12 @@ def check_identity(path: str, identity: Identity, cluster_id: str | None, node_i
     if cluster_id is not None and identity.cluster_id != cluster_id:
         raise UsageError(
             f"{path} belongs to cluster {identity.cluster_id}, not to cluster {cluster_id}",
-            "Nothing was changed. Give a directory of this cluster, or use the directory's cluster id",
+            "Nothing was changed. Use a log directory of this cluster, or use that directory's own cluster id",
         )
     if node_id is not None and identity.node_id != node_id:
         raise UsageError(
             f"{path} belongs to node {identity.node_id}, not to node {node_id}",
-            "Nothing was changed. Give this node's own directory, or set node.id to that of the directory",
+            f"Nothing was changed. Use this node's own log directory, or set node.id={identity.node_id} to use {path}",
         )
 
 
@@ -239,7 +239,7 @@ def open_directories(
         check_identity(path, identity, cluster_id or first.cluster_id, first.node_id if node_id is None else node_id)
         if any(identity.directory_id == other.directory_id for other in found):
             raise UsageError(
-                f"{path} has the directory.id of another directory of this node: it is a copy",
+                f"{path} has the directory.id of another directory of this node: one is a copy of the other",
                 "A node cannot use a directory and its copy; take one of the two directories out of log.dirs",
             )
         found.append(identity)

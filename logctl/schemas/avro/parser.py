@@ -100,7 +100,7 @@ class _Parser:
         for candidate in (_full_name(name, namespace), name):
             if found := self.defined.get(candidate) or self.referenced.get(candidate):
                 return found
-        raise _invalid(path, f"the type {quoted(name)} is not defined before this use or in a reference")
+        raise _invalid(path, f"the type {quoted(name)} is not defined earlier in the schema or in a referenced schema")
 
     def _union(self, node: list[Any], namespace: str, path: str) -> AvroType:
         branches = tuple([self.parse(branch, namespace, path) for branch in node])

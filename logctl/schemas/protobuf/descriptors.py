@@ -43,5 +43,5 @@ def pool_of(files: Iterable[FileDescriptorProto]) -> DescriptorPool:
             pool.AddSerializedFile(file.SerializeToString())
     except (TypeError, ValueError) as error:
         problem = str(error).removeprefix("Couldn't build proto file into descriptor pool: ")
-        raise InvalidSchema(f"the file descriptor is invalid: {shortened(problem, 400)}") from None
+        raise InvalidSchema(f"the Protobuf file descriptor is invalid: {shortened(problem, 400)}") from None
     return pool

@@ -48,7 +48,8 @@ def _parsed(text: str) -> re.Match[str]:
     rule = _RULE.fullmatch(text)
     if rule is None or any(int(number) > int(rule["count"]) for number in _COMPONENT.findall(rule["format"])):
         raise UsageError(
-            f"{_SETTING}: {text!r} is not a valid rule", "a rule is DEFAULT or RULE:[N:FORMAT](PATTERN)s/OLD/NEW/"
+            f"{_SETTING}: {text!r} is not a valid rule",
+            "a Kerberos principal mapping rule is DEFAULT or RULE:[N:FORMAT](PATTERN)s/OLD/NEW/",
         )
     for pattern in filter(None, rule.group("pattern", "old")):
         compiled(pattern, _SETTING)

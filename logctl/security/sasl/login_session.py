@@ -108,7 +108,7 @@ class LoginSession:
         if self.user not in (None, result.user):
             raise self._refused("re-authentication must be by the user of the connection's first login")
         if result.expires_ms is not None and result.expires_ms <= now_ms:
-            raise self._refused("the token has expired")
+            raise self._refused("the token used for the SASL login has expired")
         self.user, self.by_token, self._exchange = result.user, result.by_token, None
         session_max_ms = self.rules.session_max_ms.get(self._mechanism, 0)
         latest_ms = now_ms + session_max_ms if session_max_ms > 0 else None

@@ -61,7 +61,7 @@ class MskIamLogin:
         if found is None:
             raise AccessDenied(
                 "no AWS credentials were found in the environment or in ~/.aws",
-                "name a profile with aws.profile; for the role of an EC2 instance set aws.instance.metadata=true",
+                "name an AWS profile with aws.profile; for the role of an EC2 instance set aws.instance.metadata=true",
             )
         return found.get_frozen_credentials()
 

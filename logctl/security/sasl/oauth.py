@@ -116,7 +116,7 @@ def _from_file(path: str) -> str:
     if not _unverified_claims(token):
         raise UsageError(
             f"{ENDPOINT}: {path} holds no JWT",
-            "the file must contain an OAuth access token (a JSON Web Token) and nothing else",
+            f"{path} must contain an OAuth access token (a JSON Web Token) and nothing else",
         )
     return token
 

@@ -43,7 +43,7 @@ class JwtValidator(NamedTuple):
         self._check_claims(claims, now_ms)
         user = claims.get(self.subject_claim)
         if not isinstance(user, str) or not user.strip() or not user.isprintable():
-            raise LoginFailed(f"the token has no user name in the claim {self.subject_claim}")
+            raise LoginFailed(f"the OAuth token has no user name in the claim {self.subject_claim}")
         return Authenticated(user, _time_ms(claims, "exp") + self.clock_skew_s * 1000)
 
     def _check_claims(self, claims: dict[str, Any], now_ms: int) -> None:
@@ -68,7 +68,7 @@ class JwtValidator(NamedTuple):
 def _time_ms(claims: dict[str, Any], name: str) -> int:
     seconds = claims.get(name)
     if not isinstance(seconds, int | float) or not 0 <= seconds < _LATEST_S:
-        raise LoginFailed(f"the token has no timestamp in the claim {name}")
+        raise LoginFailed(f"the OAuth token has no timestamp in the claim {name}")
     return int(seconds * 1000)
 
 

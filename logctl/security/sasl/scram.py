@@ -79,8 +79,8 @@ class ScramDialogue:
         if 0 < iterations < FEWEST_ITERATIONS:
             raise AccessDenied(
                 f"the server asks for {iterations} SCRAM iterations, and fewer than {FEWEST_ITERATIONS} are not safe",
-                "check the server's address; if it is correct, set the user's password again with 4096 iterations or "
-                "more",
+                "check the server's address; if it is correct, set the user's password again with 4096 SCRAM "
+                "iterations or more",
             )
         if not 0 < iterations <= MOST_ITERATIONS:
             raise _not_scram(f"the server's iteration count {fields.get('i')} is not between 1 and {MOST_ITERATIONS}")

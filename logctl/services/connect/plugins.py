@@ -75,7 +75,7 @@ def plugins_home(named: Path | None = None) -> Path:
     if "," in str(home):
         raise UsageError(
             f"the plugin folder {home} has a comma in its path, but commas separate the folders in plugin.path",
-            "choose another folder with --plugins DIR",
+            "choose another plugin folder with --plugins DIR",
         )
     return home
 
@@ -85,7 +85,7 @@ def plugin_source(text: str, name: str | None = None, repository: str | None = N
     if repository is not None and not re.fullmatch(r"(https?|file):/[^\s@]+", repository):
         raise UsageError(
             "--repository must be an https:, http: or file: URL without a login",
-            "put the repository's login into Maven's settings.xml, under the server id logctl",
+            "put the Maven repository's login into Maven's settings.xml, under the server id logctl",
         )
     if text in SHORT_NAMES:
         source = PluginSource(text, SHORT_NAMES[text], repository=repository)
@@ -107,7 +107,7 @@ def plugin_source(text: str, name: str | None = None, repository: str | None = N
             digest = hashlib.file_digest(file, "sha256").hexdigest()
         source = PluginSource(_VERSION_AND_ENDING.sub("", Path(text).name), str(Path(text).absolute()), digest)
     if not _NAME.fullmatch(name := source.name if name is None else name):
-        hint = "give --name with letters, digits, dots, hyphens and underscores"
+        hint = "give the plugin a --name of only letters, digits, dots, hyphens and underscores"
         raise UsageError(f"{name!r} cannot be the name of a plugin", hint)
     return source._replace(name=name)
 

@@ -43,7 +43,7 @@ def listeners_in(settings: Mapping[str, str], name: str = "listeners") -> list[R
         match = _LISTENER.fullmatch(text)
         if match is None or int(match[4]) > 65535:
             raise UsageError(
-                f"{name}: {text!r} is not a valid listener URL", "write the URL like http://127.0.0.1:8083"
+                f"{name}: {text!r} is not a valid listener URL", "write the listener URL like http://127.0.0.1:8083"
             )
         listeners.append(RestListener(match[1].lower(), match[2] or match[3], int(match[4])))
     return listeners
@@ -85,7 +85,7 @@ def check_bootstrap(settings: Mapping[str, str], bootstrap: str) -> None:
     if {address.strip() for address in named.split(",")} != set(bootstrap.split(",")):
         raise UsageError(
             f"the worker setting bootstrap.servers={named} differs from the cluster of this command, {bootstrap}",
-            "remove the setting, or name the same addresses with -b",
+            "remove bootstrap.servers from the Connect worker's settings, or give its addresses with -b",
         )
 
 

@@ -103,12 +103,15 @@ def run_worker(service: Service, setup: WorkerSetup) -> None:
             return
         if not service.was_ready and _cluster_answers(service):
             raise OperationFailed(
-                f"the Connect worker ended while it was starting: {cause}", f"see `logctl service logs {service.name}`"
+                f"the Connect worker ended while it was starting: {cause}",
+                f"read the Connect worker's log with `logctl service logs {service.name}`",
             )
         setup = setup._replace(settings={**setup.settings, "listeners": ",".join(map(str, jvm.listeners))})
         pause_s = 1.0 if time.monotonic() - begun_s > _STABLE_S else min(_MAX_PAUSE_S, pause_s * 2)
         service.not_ready()
-        service.report_problem(Problem(f"the worker's JVM ended: {cause}", "logctl restarts the JVM automatically"))
+        service.report_problem(
+            Problem(f"the worker's JVM ended: {cause}", "logctl restarts the Connect worker's JVM automatically")
+        )
         service.log("restart", f"The worker's JVM ended ({cause}); restarting it in {pause_s:g} s")
         service.stopping.wait(pause_s)
 
@@ -148,7 +151,7 @@ class _WorkerJvm:
             assert process.stdin is not None
             assert process.stdout is not None
             with process.stdin:
-                self._service.log("start", f"Started the worker's JVM (process {process.pid})", pid=process.pid)
+                self._service.log("start", f"Started the Connect worker's JVM (process {process.pid})", pid=process.pid)
                 relay = OutputRelay(process.stdout, self._take_line)
                 code = self._wait(process)
         finally:
@@ -182,7 +185,7 @@ class _WorkerJvm:
         process.terminate()
         with suppress(subprocess.TimeoutExpired):
             return process.wait(_STOP_S)
-        self._service.log("stop", f"The worker's JVM has not stopped in {_STOP_S:g} s; killing it")
+        self._service.log("stop", f"The Connect worker's JVM has not stopped in {_STOP_S:g} s; killing it")
         process.kill()
         return process.wait()
 

@@ -88,10 +88,11 @@ def parse_flink_settings(pairs: Sequence[str]) -> dict[str, str]:
         if name in _LISTENERS or name in ("rest.port", "execution.target") or name.startswith("sql-gateway.endpoint."):
             raise UsageError(
                 f"the setting {name} cannot be changed: a local Flink has no login, and listens on loopback only",
-                "choose the gateway's port with --port",
+                "choose the port of the Flink SQL gateway with --port",
             )
         if name == "taskmanager.numberOfTaskSlots":
-            raise UsageError(f"the setting {name} cannot be given with -c", "set the number of task slots with --slots")
+            hint = "set the number of Flink task slots with --slots"
+            raise UsageError(f"the setting {name} cannot be given with -c", hint)
         settings[name] = value
     return settings
 
@@ -129,15 +130,17 @@ def run_flink(service: Service, setup: FlinkSetup) -> None:
         if service.stopping.is_set():
             return
         if not service.was_ready:
-            hint = f"see `logctl service logs {service.name}`"
+            hint = f"read Flink's log with `logctl service logs {service.name}`"
             raise OperationFailed(
                 f"Flink ended while it was starting: {cause}",
-                "install a JDK, not only a Java runtime" if "jdk.compiler" in cause else hint,
+                "install a JDK: Flink needs more than a Java runtime" if "jdk.compiler" in cause else hint,
             )
         setup = setup._replace(port=jvm.port or setup.port)
         pause_s = 1.0 if time.monotonic() - begun_s > _STABLE_S else min(_MAX_PAUSE_S, pause_s * 2)
         service.not_ready()
-        service.report_problem(Problem(f"Flink's JVM ended: {cause}", "logctl restarts the JVM; its jobs are lost"))
+        service.report_problem(
+            Problem(f"Flink's JVM ended: {cause}", "logctl restarts Flink automatically; all Flink jobs are lost")
+        )
         service.log("restart", f"Flink's JVM ended ({cause}); its jobs are lost; restarting in {pause_s:g} s")
         service.stopping.wait(pause_s)
 

@@ -21,7 +21,7 @@ class StopOrigin(Enum):
 
     CHECK = "check of the target"
     READ = "read from the source"
-    WRITE = "write to the target"
+    WRITE = "write to the target cluster"
 
 
 class CopiedPartition(TargetLane):
@@ -88,7 +88,7 @@ class CopiedPartition(TargetLane):
 
     @property
     def target_name(self) -> str:
-        return f"partition {self.partition[1]} of topic {self.partition[0]} on the target"
+        return f"partition {self.partition[1]} of topic {self.partition[0]} on the target cluster"
 
     def note_read(self, read: SourceBatches, now_ms: int) -> None:
         self.read_offset, self.read_epoch, self.read_checksum = read.next_offset, read.source_epoch, read.checksum

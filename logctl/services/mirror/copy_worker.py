@@ -108,7 +108,9 @@ class CopyWorker:
         except LogctlError as error:
             self.failures += not lifetime.cancelled
             if isinstance(error, CopierLost) and self.started is not None:
-                self._service.log("copy", f"Copying restarts from the last committed offsets: {error.message}")
+                self._service.log(
+                    "copy", f"The mirror restarts copying from its last committed offsets: {error.message}"
+                )
             elif not lifetime.cancelled:
                 self.error = error
             return False

@@ -48,7 +48,7 @@ class LeaderTask:
             except LogctlError as error:
                 if not lifetime.cancelled:
                     error = explained(error, self._shared.control.name)
-                    message = f"cannot synchronize the source's {self._area} to the target: {error.message}"
+                    message = f"cannot synchronize the source cluster's {self._area} to the target: {error.message}"
                     self.problems = [MirrorProblem(self._area, message, error.hint)]
                 self._due_s = time.monotonic() + min(self._interval_s, _MAX_RETRY_S)
             lifetime.pause(min(_CHECK_S, self._interval_s))

@@ -177,7 +177,9 @@ class MirrorMembership:
     def _assign(self, cluster: Cluster, members: Iterable[Any], deadline: Deadline) -> list[SyncGroupRequestAssignment]:
         ordered = sorted((member.group_instance_id or member.member_id, member.member_id) for member in members)
         if fence_slots(cluster, self._mirror, deadline).definition is None:
-            raise OperationFailed(f"the stored state of mirror {self._mirror} is not visible on the target yet")
+            raise OperationFailed(
+                f"the stored definition of mirror {self._mirror} is not visible on the target cluster yet"
+            )
         ControlWriter(cluster, self._mirror).write_slots(range(min(len(ordered), MAX_SLOTS)), deadline)
         instances = [instance for instance, _ in ordered]
         return [

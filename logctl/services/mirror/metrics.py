@@ -157,8 +157,10 @@ def _partition_families(mirror: str, partitions: Mapping[TopicPartition, CopiedP
 
 def lag_families(mirror: str, partitions: Mapping[TopicPartition, CopiedProgress], time_ms: int) -> list[Family]:
     """As in `mirror status`, a topic has no lag while the lag of one of its partitions is unknown."""
-    offsets = Family("logctl_mirror_lag_offsets", "gauge", "Number of source offsets not yet copied.", _TOPIC)
-    seconds = Family("logctl_mirror_lag_seconds", "gauge", "Age of the oldest source record not yet copied.", _TOPIC)
+    offsets = Family(
+        "logctl_mirror_lag_offsets", "gauge", "Number of source offsets that the mirror has not copied yet.", _TOPIC
+    )
+    seconds = Family("logctl_mirror_lag_seconds", "gauge", "Age in seconds of the oldest uncopied record.", _TOPIC)
     for topic, of_topic in _of_topics(partitions).items():
         lags = [lag for seen in of_topic if (lag := _lag(seen)) is not None]
         if len(lags) < len(of_topic):

@@ -419,7 +419,9 @@ class SourceReader:
             if response.error_code in _SESSION_ERRORS:
                 leader.next_request_s = flight.sent_s + _LINGER_S
             else:
-                self._delay(flight.cursors.values(), refusal("the source refused a Fetch request", response.error_code))
+                self._delay(
+                    flight.cursors.values(), refusal("the source cluster refused a Fetch request", response.error_code)
+                )
             return
         if response.responses and response.responses[0].topic:
             self._schedule_refresh(METADATA_MAX_AGE_S)  # only the metadata shows that such a topic was created again

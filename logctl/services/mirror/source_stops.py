@@ -32,7 +32,8 @@ def tombstones_expired(partition: TopicPartition, position: CopyPosition, retent
         f"the source has compacted {_named(partition)} beyond offset {position.source_offset}, and the mirror may have "
         f"been behind for longer than delete.retention.ms ({retention_ms}): the target may keep keys that the source "
         "has deleted",
-        f"{_resume(partition)} to continue, and `logctl mirror verify` to find such keys",
+        f"{_resume(partition)} to continue copying, and `logctl mirror verify` to find keys that the source cluster "
+        "has deleted but the target cluster still has",
         position._replace(caught_up_ms=TOMBSTONES_GIVEN_UP),
     )
 
@@ -42,8 +43,8 @@ def recreated(partition: TopicPartition, position: CopyPosition, topic_id: bytes
     position = position._replace(source_only=UnmatchedRecords(), target_only=earlier)
     return PartitionStop(
         StopCause.SOURCE_RECREATED,
-        f"topic {partition[0]} was deleted and created again on the source; partition {partition[1]} of the earlier "
-        f"topic was copied up to offset {position.source_offset}",
+        f"topic {partition[0]} was deleted and created again on the source cluster; partition {partition[1]} of the "
+        f"earlier topic was copied up to offset {position.source_offset}",
         f"{_resume(partition)} to append the new topic's records to those of the earlier topic",
         position._replace(source_topic_id=topic_id, source_offset=0, source_epoch=-1, caught_up_ms=-1),
     )
@@ -59,7 +60,8 @@ def truncated(partition: TopicPartition, position: CopyPosition, end_offset: int
     return PartitionStop(
         StopCause.SOURCE_TRUNCATED,
         f"{_named(partition)} was truncated on the source and has lost {lost}",
-        f"{_resume(partition)} to continue at offset {end_offset}; the target keeps the records that the source lost",
+        f"{_resume(partition)} to continue at offset {end_offset}; the target cluster keeps the records that the "
+        "source cluster lost",
         _diverged(position, end_offset, is_exact=is_exact),
     )
 
@@ -79,23 +81,25 @@ def replaced(partition: TopicPartition, position: CopyPosition, offset: int) -> 
 def deleted(partition: TopicPartition) -> PartitionStop:
     return PartitionStop(
         StopCause.SOURCE_DELETED,
-        f"{_named(partition)} no longer exists on the source",
-        f"the target keeps its copy; restart the mirror with `--exclude {partition[0]}` if the deletion was intended",
+        f"{_named(partition)} no longer exists on the source cluster",
+        f"the target cluster keeps its copy of topic {partition[0]}; if the topic was deleted on purpose, restart the "
+        f"mirror with `--exclude {partition[0]}`",
     )
 
 
 def not_authorized(partition: TopicPartition) -> PartitionStop:
     return PartitionStop(
         StopCause.NOT_AUTHORIZED,
-        f"the source does not allow the mirror to read topic {partition[0]}",
-        f"grant the mirror's user READ on topic {partition[0]} on the source; copying then continues",
+        f"the source cluster does not allow the mirror to read topic {partition[0]}",
+        f"grant the mirror's user READ on topic {partition[0]} on the source cluster; copying then continues",
     )
 
 
 def damaged(partition: TopicPartition, position: CopyPosition, fault: DamagedRecords) -> PartitionStop:
     return PartitionStop(
         StopCause.SOURCE_DAMAGED,
-        f"the batch at offset {fault.offset} of {_named(partition)} cannot be read on the source: {fault.reason}",
+        f"the batch at offset {fault.offset} of {_named(partition)} cannot be read on the source cluster: "
+        f"{fault.reason}",
         f"make an undamaged replica the leader (`logctl record verify {partition[0]}` lists damaged batches), or "
         f"{_resume(partition)} to skip {_offsets(fault.offset, fault.next_offset)}",
         _skipped_to(position, fault.next_offset, fault.source_epoch),
@@ -106,8 +110,9 @@ def unreadable(partition: TopicPartition, position: CopyPosition) -> PartitionSt
     """The broker itself has found the damage, and sends no batch."""
     return PartitionStop(
         StopCause.SOURCE_DAMAGED,
-        f"the source's leader reports a corrupt log at offset {position.source_offset} of {_named(partition)}",
-        "make an undamaged replica the leader, or repair the log; copying then continues",
+        f"the source cluster reports a corrupt log at offset {position.source_offset} of {_named(partition)}",
+        "make an undamaged replica the leader of the source partition, or repair the partition's log; "
+        "the mirror then continues copying",
     )
 
 
@@ -117,9 +122,9 @@ def too_large(
     return PartitionStop(
         StopCause.RECORD_TOO_LARGE,
         f"the record at offset {fault.offset} of {_named(partition)} needs a batch of {fault.size_bytes} bytes, but "
-        f"max.message.bytes of {topic.target} on the target is {topic.max_batch_bytes}",
-        f"run `logctl config set --topic {topic.target} max.message.bytes={fault.size_bytes}` on the target, or "
-        f"{_resume(partition)} to skip the record",
+        f"max.message.bytes of {topic.target} on the target cluster is {topic.max_batch_bytes}",
+        f"run `logctl config set --topic {topic.target} max.message.bytes={fault.size_bytes}` on the target "
+        f"cluster, or {_resume(partition)} to skip the record",
         _skipped_to(position, fault.offset + 1, fault.source_epoch),
     )
 

@@ -47,9 +47,9 @@ def explained(error: LogctlError, mirror: str) -> LogctlError:
     grant = "on the target, grant the mirror's user"
     group, topics = names.mirror_group(mirror), f"{names.TOPIC_PREFIX}{mirror}."
     if error.kafka_name == "INVALID_SESSION_TIMEOUT":
-        error.hint = "choose a --session-timeout that the target's brokers allow"
+        error.hint = "choose a --session-timeout that the target cluster's brokers allow"
     elif error.kafka_name == "INCONSISTENT_GROUP_PROTOCOL":
-        error.hint = f"stop the other programs that use group {group}, or choose another --mirror name"
+        error.hint = f"stop the other programs that use group {group}, or give the mirror another name with --mirror"
     elif error.kafka_name == "GROUP_AUTHORIZATION_FAILED" and group in error.message:
         error.hint = f"{grant} Read on group {group}"
     elif error.kafka_name == "TRANSACTIONAL_ID_AUTHORIZATION_FAILED":
@@ -63,7 +63,8 @@ def refuse_failed_over(control: MirrorControl) -> None:
     if control.phase.is_failed_over:
         raise Declined(
             f"mirror {control.name} has failed over, and no longer copies records",
-            "swap --from and --to to copy new records back; for a second migration, choose a new name with --mirror",
+            "to mirror new records back to the old cluster, swap --from and --to; "
+            "for a second migration, choose a new mirror name with --mirror",
         )
 
 
@@ -87,10 +88,12 @@ def resolve_definition(
     check_state_topics(target, control, deadline)
     source_id = source.refresh(deadline).cluster_id
     if not source_id:
-        raise OperationFailed(f"the source {requested.source} reports no cluster id")
+        raise OperationFailed(f"the source cluster {requested.source} reports no cluster id")
     refuse_other_cluster(requested.source, expected_source_id, source_id)
     if source_id == target.refresh(deadline).cluster_id:
-        raise UsageError(f"--from and --to are the same cluster, {source_id}", "name two different clusters")
+        raise UsageError(
+            f"--from and --to are the same cluster, {source_id}", "name two different clusters with --from and --to"
+        )
     definition = requested._replace(source_cluster_id=source_id)
     if (stored := control.definition) is not None:
         refuse_other_mirror(stored, definition)

@@ -72,7 +72,7 @@ def copy_once(service: Service, settings: MirrorSettings) -> PassResult:
             raise
         raise OperationFailed(
             f"mirror {settings.requested.name} was stopped before it reached the source's end offsets",
-            "repeat the command to continue",
+            "repeat the `logctl mirror run` command to continue copying",
         ) from None
 
 
@@ -193,7 +193,9 @@ class MirrorSupervisor:
     def _require_definition(self) -> None:
         """The broker that this connection asks may not have the new topics in its metadata yet."""
         if self._shared.control.definition is None:
-            raise OperationFailed(f"the stored state of mirror {self._mirror} is not visible on the target yet")
+            raise OperationFailed(
+                f"the stored definition of mirror {self._mirror} is not visible on the target cluster yet"
+            )
         record_state_topics(self._target, self._shared.control, self._deadline())
 
     def _start_threads(self) -> None:
@@ -311,7 +313,10 @@ class MirrorSupervisor:
     def _adopt(self, stored: MirrorDefinition | None) -> None:
         """The definition of the instance that started last holds for all."""
         if stored is None:
-            raise Declined(f"the stored settings of mirror {self._mirror} were deleted", "start the mirror again")
+            raise Declined(
+                f"the stored settings of mirror {self._mirror} were deleted",
+                f"start mirror {self._mirror} again with `logctl mirror run`",
+            )
         if stored != self._definition:
             refuse_other_mirror(stored, self._definition)
             if changes := definition_changes(self._definition, stored):
@@ -363,5 +368,6 @@ class MirrorSupervisor:
         found += [Problem(one.problem, one.advice or waits) for one in self._problems() if one.area == "instance"]
         if stops := self._reporter.stops:
             count = f"{len(stops)} partitions" if len(stops) > 1 else "1 partition"
-            found.append(Problem(f"copying has stopped for {count}", f"see `logctl mirror status {self._mirror}`"))
+            advice = f"`logctl mirror status {self._mirror}` shows the stopped partitions and the causes"
+            found.append(Problem(f"the mirror has stopped copying {count}", advice))
         self._service.report_problem(found[0] if found else None)

@@ -72,8 +72,11 @@ class StateWriter:
 
 
 def _state_refusal(topic: str, code: int, message: str | None) -> LogctlError:
-    hint = "grant the mirror's user READ and WRITE on the state topics, and undo any change to these topics' settings"
-    return refusal(f"state topic {topic} on the target", code, message, hint)
+    hint = (
+        "grant the mirror's user READ and WRITE on the mirror's state topics on the target cluster, "
+        "and undo any change to these topics' settings"
+    )
+    return refusal(f"state topic {topic} on the target cluster", code, message, hint)
 
 
 def _batches(records: list[NewRecord]) -> Iterator[OutgoingBatch]:

@@ -33,11 +33,12 @@ def _at_end(part: CopiedPartition, end: int) -> CopyPosition:
 
 
 def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionStop:
-    or_else = "" if part.position.target_offset else ", or delete these records"
+    or_else = "" if part.position.target_offset else ", or delete that producer's records"
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",
-        f"stop the other producer; then run {_resume(part)} to keep these records and append after them{or_else}",
+        f"stop the other producer that writes to the target topic; then run {_resume(part)} to keep that producer's "
+        f"records and append after them{or_else}",
         _at_end(part, end)._replace(target_only=part.position.target_only.joined(offset, end, end - offset)),
     )
 
@@ -46,7 +47,7 @@ def foreign_transaction(part: CopiedPartition, offset: int) -> PartitionStop:
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has an open transaction of another producer, with a record at offset {offset}",
-        "stop the other producer; copying continues if the transaction is aborted",
+        "stop the other producer that writes to the target topic; copying continues if its transaction is aborted",
     )
 
 
@@ -66,7 +67,7 @@ def target_deleted(part: CopiedPartition) -> PartitionStop:
     topic, position = part.topic, part.position
     if position.target_offset:
         return topic_stops.target_deleted(topic.source, topic.target, topic.source_id, position.target_topic_id)
-    advice = f"check that the mirror may create topics and partitions on the target; {_GOES_ON}"
+    advice = f"check that the mirror may create topics and partitions on the target cluster; {_GOES_ON}"
     return PartitionStop(StopCause.TARGET_UNSUITABLE, f"{part.target_name} does not exist", advice)
 
 
@@ -74,7 +75,8 @@ def target_recreated(part: CopiedPartition) -> PartitionStop:
     """`resumed` is that of the deleted topic, so that one acceptance covers the deletion and the new topic."""
     return PartitionStop(
         StopCause.TARGET_RECREATED,
-        f"topic {part.partition[0]} on the target was deleted and created again, so the copied records are gone",
+        f"topic {part.partition[0]} on the target cluster was deleted and created again, so the copied "
+        "records are gone",
         f"run {_resume(part)} to copy the topic again from the source's first record",
         CopyPosition(part.topic.source_id, part.position.target_topic_id, 0, 0),
     )
@@ -83,7 +85,7 @@ def target_recreated(part: CopiedPartition) -> PartitionStop:
 def restamped(part: CopiedPartition) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
-        f"topic {part.partition[0]} on the target replaces the timestamps of records (LogAppendTime)",
+        f"topic {part.partition[0]} on the target cluster replaces the timestamps of records (LogAppendTime)",
         f"set message.timestamp.type=CreateTime on the target topic; {_GOES_ON}",
     )
 
@@ -91,7 +93,7 @@ def restamped(part: CopiedPartition) -> PartitionStop:
 def not_authorized(part: CopiedPartition, operation: str) -> PartitionStop:
     return PartitionStop(
         StopCause.NOT_AUTHORIZED,
-        f"the target denies {operation} on topic {part.partition[0]}",
+        f"the target cluster denies {operation} on topic {part.partition[0]}",
         f"grant the mirror's user READ and WRITE on the target topic; {_GOES_ON}",
     )
 

@@ -396,7 +396,7 @@ class TargetWriter:
         if code in EPOCH_LOST:
             raise CopierLost(f"target cluster: {refusal(subject, code).message}")
         if code in (errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, errors.CLUSTER_AUTHORIZATION_FAILED):
-            raise refusal(subject, code, hint="on the target, grant the mirror's user WRITE on this transactional id")
+            raise refusal(subject, code, hint=f"on the target cluster, grant the mirror's user WRITE on {subject}")
 
     def _acknowledged(self, lane: TargetLane) -> OutgoingBatch:
         batch = lane.queue.popleft()

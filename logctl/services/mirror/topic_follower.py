@@ -59,7 +59,7 @@ class TopicFollower:
         topics, stops = apply_topics(self._target, plan, deadline)
         for name in plan.topics.keys() - stops.keys():
             if changes[name]:
-                self._log(f"Topic {plan.topics[name].target} on the target: {'; '.join(changes[name])}")
+                self._log(f"Topic {plan.topics[name].target} on the target cluster: {'; '.join(changes[name])}")
         self._log_left_out(plan)
         problems = [MirrorProblem("topics", problem) for problem in plan.problems]
         if definition.copies_acls:
@@ -78,7 +78,7 @@ class TopicFollower:
         except LogctlError as error:
             return [MirrorProblem("acls", error.message, error.hint)]
         if plan.to_add or plan.to_delete:
-            self._log(f"ACLs on the target: {len(plan.to_add)} added, {len(plan.to_delete)} deleted")
+            self._log(f"ACLs on the target cluster: {len(plan.to_add)} added, {len(plan.to_delete)} deleted")
         return []
 
     def _log_left_out(self, plan: TopicsPlan) -> None:

@@ -105,7 +105,7 @@ def problems(level: str, new: UnparsedSchema, earlier: Sequence[tuple[int, Unpar
 
 def serialized(source: UnparsedSchema) -> str:
     """A Protobuf schema as a FileDescriptorProto in base64."""
-    schema: Any = _valid(source, "The stored schema cannot be serialized")
+    schema: Any = _valid(source, "The stored schema cannot be returned with format=serialized")
     return str(schema.serialized)
 
 

@@ -55,7 +55,7 @@ class RegistryMetrics(ServiceMetrics):
         with suppress(RuntimeError):  # the loop is closed, and the process is about to end
             self._loop.call_soon_threadsafe(answered.set)
             if not answered.wait(_LOOP_TIMEOUT_S):
-                return f"the registry's event loop has not answered within {_LOOP_TIMEOUT_S:g} s"
+                return f"the schema registry's event loop has not answered within {_LOOP_TIMEOUT_S:g} s"
         return ""
 
     def obstacle(self) -> str:
@@ -70,7 +70,7 @@ class RegistryMetrics(ServiceMetrics):
         )  # fmt: skip
         yield Family(
             "logctl_registry_request_duration_seconds", "histogram",
-            "Time that the schema registry takes to answer an HTTP request.", ("method",),
+            "Seconds that the schema registry takes to answer an HTTP request.", ("method",),
             [((method,), buckets) for method, buckets in self._durations.items()],
         )  # fmt: skip
         if not store.loaded.done():
@@ -79,12 +79,14 @@ class RegistryMetrics(ServiceMetrics):
             "logctl_registry_leader", "gauge", "1 while this registry instance is elected to write the schemas topic."
         ).add(store.is_writer)
         yield Family(
-            "logctl_registry_write_problem", "gauge", "1 while a fault blocks this instance's schema writes."
+            "logctl_registry_write_problem", "gauge", "1 while a fault blocks this registry instance's schema writes."
         ).add(store.problem is not None)
         subjects = [versions.copy().values() for versions in store.state.subjects.copy().values()]
         live = [[version.id for version in versions if not version.deleted] for versions in subjects]
         yield Family("logctl_registry_subjects", "gauge", "Subjects that are not deleted.").add(sum(map(bool, live)))
-        yield Family("logctl_registry_versions", "gauge", "Schema versions not deleted.").add(sum(map(len, live)))
+        yield Family("logctl_registry_versions", "gauge", "Number of schema versions that are not deleted.").add(
+            sum(map(len, live))
+        )
         yield Family("logctl_registry_schemas", "gauge", "Schema ids that are in use.").add(len(set().union(*live)))
 
     def fetch_families(self, deadline: Deadline) -> Iterator[Family]:

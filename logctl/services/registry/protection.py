@@ -19,7 +19,7 @@ def read_passwords(logins: list[str], ask: Callable[[str], str]) -> dict[str, Se
         if not (user and equals) or ":" in user:
             raise UsageError(
                 "--login must have the form USER=SOURCE, without a colon in the user's name",
-                f"SOURCE gives the password, as {WAYS}",
+                f"in --login USER=SOURCE, SOURCE says where to read the password: {WAYS}",
             )
         if user in passwords:
             raise UsageError(f"--login names the user {user} twice")

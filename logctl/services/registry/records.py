@@ -206,5 +206,5 @@ def decode_references(value: object) -> tuple[Reference, ...]:
         raise ValueError("the field 'references' must be a list of objects")
     references = tuple(Reference(item.get("name"), item.get("subject"), item.get("version")) for item in value)
     if any(tuple(map(type, reference)) != (str, str, int) for reference in references):
-        raise ValueError("each reference needs a name, a subject and a version number")
+        raise ValueError("each schema reference needs a name, a subject and a version number")
     return references

@@ -115,7 +115,7 @@ async def _check_start(service: Service, store: TopicStore) -> None:
     if isinstance(problem := store.problem, AccessDenied):
         raise problem
     if not has_writer():
-        cause = problem.message if problem else "no leader is elected and ready to write the schemas topic"
+        cause = problem.message if problem else "no registry leader is elected and ready to write the schemas topic"
         service.log("warning", f"The schema registry serves reads, but cannot write yet: {cause}")
     elif not store.has_taken_over:
         await store.require_write_rights()

@@ -14,14 +14,15 @@ EXPORT_HINT: Final = (
     "stops; then stop all instances, delete the topic if it exists, start the registry, and run `logctl schema import "
     "DIR`"
 )
-_GRANT_HINT: Final = "grant the permission with `logctl acl grant`"
+_GRANT_HINT: Final = "grant the schema registry's Kafka user the missing ACL with `logctl acl grant`"
 
 
 def check_content(state: RegistryState, topic: str, start_offset: int, skipped: int) -> str | None:
     """Raises UnsuitableTopic for a loaded topic that must not be written to. Returns a warning, if there is one."""
     if skipped and not state.has_records:
         raise UnsuitableTopic(
-            f"topic {topic} has records, but no schema registry records", "name a new or empty topic with --topic"
+            f"topic {topic} has records, but no schema registry records",
+            "name a new or empty topic for the schema registry with --topic",
         )
     if not start_offset or state.has_origin:
         return None
@@ -29,8 +30,8 @@ def check_content(state: RegistryState, topic: str, start_offset: int, skipped: 
         raise UnsuitableTopic(
             f"topic {topic} has lost its records before offset {start_offset}, and with them every schema id: "
             "the registry would reuse these ids for different schemas",
-            "run `logctl schema export DIR` against an instance that still runs; then delete the topic, start the "
-            "registry, and run `logctl schema import DIR`",
+            "run `logctl schema export DIR` against a schema registry instance that still runs; then delete "
+            f"topic {topic}, start the registry, and run `logctl schema import DIR`",
         )
     return (
         f"Topic {topic} starts at offset {start_offset}. Unless the topic was compacted while another registry used "

@@ -180,7 +180,7 @@ class TopicStore:
                     must_load = False
                 self._reader.follow(cluster, lambda records, position: self._on_loop(self._advance, records, position))
             except TableOutdated as error:
-                self._log("warning", f"Loading the schemas again: {error.message}")
+                self._log("warning", f"The schema registry reloads its schemas topic: {error.message}")
                 must_load = True
             except LogctlError as error:
                 is_first_load = must_load and not self.loaded.done()
@@ -200,7 +200,7 @@ class TopicStore:
         state, self._skipped = RegistryState(self.settings.default_level), 0
         self._apply(state, self._reader.load(cluster))
         if self.state.has_origin and not state.has_origin:
-            raise RecordsLost(f"topic {topic} was trimmed, and has lost its first records")
+            raise RecordsLost(f"the first records of the schema registry's topic {topic} were deleted")
         start_offset = self._reader.start_offset
         if not self.loaded.done() and (warning := check_content(state, topic, start_offset, self._skipped)):
             self._log("warning", warning)
@@ -381,9 +381,9 @@ class TopicStore:
         if is_first and writer.has_predecessor and not self.position:
             self._log(
                 "warning",
-                f"Topic {topic} is empty, but a registry has run with a topic of this name before. Schema ids "
-                "start at 1 again: if the earlier topic had schemas, run `logctl schema import DIR` before clients "
-                "register new schemas",
+                f"Topic {topic} is empty, and this is not the first start of a schema registry with that topic name. "
+                "Schema ids start at 1 again: if the topic had schemas before, run `logctl schema import DIR` before "
+                "clients register new schemas",
             )
         await self.append([(BARRIER.encode(), None)])
         if changes := decisions.take_over(self.state, self.settings.default_level):

@@ -24,9 +24,9 @@ from logctl.sql.definitions import QueryDefinition
 from logctl.sql.status import QueryState
 
 _OBSTACLES: Final = {
-    "paused": ("is paused", "run `logctl query resume {id}`, or terminate that query"),
-    "failed": ("has failed", "see `logctl query describe {id}`"),
-    "waiting": ("is waiting", "see `logctl query describe {id}`"),
+    "paused": ("is paused", "run `logctl query resume {id}`, or terminate query {id}"),
+    "failed": ("has failed", "`logctl query describe {id}` shows why query {id} has failed"),
+    "waiting": ("is waiting", "`logctl query describe {id}` shows why query {id} is waiting"),
 }
 
 

@@ -105,7 +105,9 @@ class QueryCommitter:
         try:
             return checkpoint_of(self._committed)
         except NewerCheckpoint as error:
-            raise QueryFailed(f"a newer logctl has run the query: {error}", "upgrade this SQL service") from None
+            raise QueryFailed(
+                f"a newer logctl has run the query: {error}", "upgrade the logctl that runs this SQL service"
+            ) from None
 
     def sink_id(self) -> str:
         return self._describe_sink()[0]

@@ -48,16 +48,18 @@ class SqlMetrics(ServiceMetrics):
         states = {worker.query.id: worker.status.state for worker in workers}
         states |= dict.fromkeys(supervisor.unreadable_query_ids(), "failed")
         yield Family(
-            "logctl_sql_query_state", "gauge", "1 for the query's current state, and 0 for the other states.",
+            "logctl_sql_query_state", "gauge", "1 for the SQL query's current state, and 0 for the other states.",
             ("query", "state"),
             [((query, state), state == present) for query, present in states.items() for state in _STATES],
         )  # fmt: skip
         read = Family("logctl_sql_query_read_records_total", "counter", "Input records that the query read.", _QUERY)
-        written = Family("logctl_sql_query_written_records_total", "counter", "Results that the query wrote.", _QUERY)
+        written = Family(
+            "logctl_sql_query_written_records_total", "counter", "Result records that the query wrote.", _QUERY
+        )
         skipped = Family(
             "logctl_sql_query_skipped_records_total", "counter", "Records that the query skipped.", ("query", "reason")
         )
-        failures = Family("logctl_sql_query_failures_total", "counter", "Query runs that ended in an error.", _QUERY)
+        failures = Family("logctl_sql_query_failures_total", "counter", "Times that the SQL query failed.", _QUERY)
         rows = Family("logctl_sql_query_state_rows", "gauge", "Rows in the query's local state.", _QUERY)
         for worker in workers:
             status = worker.status
@@ -80,7 +82,7 @@ class SqlMetrics(ServiceMetrics):
             inputs = {topic.name: range(len(topic.partitions)) for topic in metadata.topics if not topic.error_code}
             found = edges(cluster, inputs, deadline, first=False)
         ends = {(name, at): end for name in inputs for at, end in enumerate(found.stable.of(name)) if end is not None}
-        lag = Family("logctl_sql_query_lag_offsets", "gauge", "Input offsets that the query has not read.", _QUERY)
+        lag = Family("logctl_sql_query_lag_offsets", "gauge", "The query's lag, in input topic offsets.", _QUERY)
         for worker in self._workers():
             query, offsets = worker.query, worker.offsets
             if offsets is None or not inputs.keys() >= set(query.input_topics):

@@ -14,7 +14,7 @@ from logctl.errors import AccessDenied, LogctlError, OperationFailed
 from logctl.sql.definitions import QueryDefinition
 from logctl.sql.status import skip_advice
 
-GRANT_ADVICE: Final = "grant the permission with `logctl acl grant`"
+GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
 _RETRIED: Final = "the SQL service retries automatically"
 _LINES: Final = re.compile(r"^(?:line \d+|\d+ records of lines \d+ to \d+): ")
 """The producer's numbers for the records of a step, which mean nothing to the operator."""
@@ -44,7 +44,7 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path) -> QueryP
         return _cluster_problem(error, query)
     first_line = str(error).partition("\n")[0]
     if is_out_of_memory(error):
-        advice = "start the service with a larger --memory; the query then continues where it has stopped"
+        advice = "start the SQL service with a larger --memory; the query then continues where it has stopped"
         return QueryProblem(f"the query needs more memory than its limit: {first_line}", advice, is_final=True)
     if isinstance(error, OSError | duckdb.IOException | duckdb.FatalException | duckdb.TransactionException):
         advice = (
@@ -52,7 +52,7 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path) -> QueryP
             "folder to rebuild the state"
         )
         return QueryProblem(f"the query's local state cannot be used: {first_line}", advice)
-    advice = f"see `logctl service logs`; to try again, pause and resume query {query.id}"
+    advice = f"read the SQL service's log with `logctl service logs`; to try again, pause and resume query {query.id}"
     problem = f"an unexpected error occurred in the query: {type(error).__name__}: {first_line}"
     return QueryProblem(problem, advice, is_final=True)
 
@@ -64,7 +64,10 @@ def is_out_of_memory(error: Exception) -> bool:
 
 
 def restart_advice(query: QueryDefinition) -> str:
-    return f"start with empty state: `logctl query restart {query.id} --from earliest` (or --from committed or latest)"
+    return (
+        f"restart the query with empty state: `logctl query restart {query.id} --from earliest` "
+        "(or --from committed or latest)"
+    )
 
 
 def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem:
@@ -85,14 +88,14 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
         return QueryProblem(
             f"topic {sink} refuses a result whose ROWTIME differs from the broker's clock by more than "
             f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
-            f"if the time is wrong, {skip_advice(query.id)}. If the time is right, raise the limit: "
+            f"if the result's ROWTIME is wrong, {skip_advice(query.id)}. If it is right, raise the timestamp limit: "
             f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS`; a ROWTIME in the future closes "
             "the query's current windows",
         )
     if error.kafka_name == "INVALID_RECORD":
         return QueryProblem(
             f"topic {sink} refuses a result: {message}",
-            f"if results have no key, run `logctl topic alter {sink} --config cleanup.policy=delete`",
+            f"if the query's results have no key, run `logctl topic alter {sink} --config cleanup.policy=delete`",
         )
     if isinstance(error, ProducerFenced):
         return QueryProblem(error.message, "the elected SQL service instance continues from the query's last commit")

@@ -66,7 +66,7 @@ class QueryRun:
         try:
             self._plan = plan_of(query)
         except UsageError as error:
-            advice = "run the service with the version of logctl that created the query"
+            advice = "run the SQL service with the version of logctl that created the query"
             raise QueryFailed(f"this logctl cannot run the query's statement: {error.message}", advice) from None
         self.state_rows = 0
         self._cluster = cluster
@@ -151,7 +151,10 @@ class QueryRun:
         spans = replay_spans(self._cluster, self._plan, committed, self._deadline())
         if spans:
             records = sum(progress.replay_records for progress in committed.partitions.values())
-            message = f"the local state is missing or outdated; reading up to {records:,} records again to rebuild it"
+            message = (
+                "the query's local state store is missing or outdated; "
+                f"reading up to {records:,} records again to rebuild it"
+            )
             announce("rebuilding", message)
         store.discard()
         self._open_pipeline(store)

@@ -96,8 +96,8 @@ def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter
     for (topic, number), progress in checkpoint.partitions.items():
         if topic in streams and counts[topic, number] != progress.replay_records:
             raise _impossible(
-                f"the state depends on {progress.replay_records:,} records of partition {number} of topic {topic}, "
-                f"and compaction has left {counts[topic, number]:,} records"
+                f"the query's state depends on {progress.replay_records:,} records of partition {number} "
+                f"of topic {topic}, and compaction has left {counts[topic, number]:,} records"
             )
     found, wanted = parts.fingerprints.current(checkpoint.watermark_ms), checkpoint.fingerprint
     if found.table_rows != wanted.table_rows:

@@ -101,7 +101,7 @@ class QuerySupervisor:
         self._crash: BaseException | None = None
 
     def run(self) -> None:
-        self._service.log("state", f"Instance {self._instance} keeps the queries' state in {self._host.folder}")
+        self._service.log("state", f"SQL service instance {self._instance} keeps query state in {self._host.folder}")
         self._load()
         self._start_thread(self._definitions.follow)
         self._start_thread(self._take_part_in_election)
@@ -122,7 +122,7 @@ class QuerySupervisor:
                 return
             except LogctlError as error:
                 if self._lifetime.cancelled:
-                    raise Cancelled("the SQL service was stopped while it started") from None
+                    raise Cancelled("the SQL service was stopped while it was starting") from None
                 self._report(error)
             self._lifetime.pause(_RETRY_S)
 
@@ -227,7 +227,7 @@ class QuerySupervisor:
                 state="failed",
                 instance=self._instance,
                 problem=f"the SQL service cannot read the record that defines the query: {reason}",
-                advice="run the service with the version of logctl that created the query",
+                advice="run the SQL service with the version of logctl that created the query",
             )
             for query_id, reason in defined.unreadable.items()
         ]

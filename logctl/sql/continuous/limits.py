@@ -22,14 +22,15 @@ def check_plan(plan: QueryPlan) -> None:
             if call.function not in ("COUNT", "SUM", "AVG"):
                 raise UsageError(
                     f"{call.function} cannot aggregate table {plan.source.name}, whose rows can be updated.",
-                    "Over a table, use COUNT, SUM or AVG.",
+                    "To aggregate a table, use COUNT, SUM or AVG.",
                 )
     if join is not None and join.right.kind == "TABLE" and join.kind == "FULL":
         raise UsageError(
-            f"A FULL JOIN of a stream with table {join.right.name} is not supported.", "Use JOIN or LEFT JOIN."
+            f"A FULL JOIN of a stream with table {join.right.name} is not supported.",
+            "To join a stream with a table, use JOIN or LEFT JOIN.",
         )
     if plan.emit_final and window is None:
-        raise UsageError("EMIT FINAL needs a window.", "Add a WINDOW clause, or use EMIT CHANGES.")
+        raise UsageError("EMIT FINAL needs a window.", "Add a WINDOW clause, or replace EMIT FINAL with EMIT CHANGES.")
     durations_ms = [*(window or ()), *((join.before_ms, join.after_ms, join.grace_ms) if join else ())]
     if not all(0 <= duration_ms <= MAX_DURATION_MS for duration_ms in durations_ms):
         raise UsageError(f"The durations of windows and joins must lie between 0 and {MAX_DURATION_MS} ms.")

@@ -49,7 +49,7 @@ def check_formats(relation: SqlRelation) -> None:
         raise unsupported(f"the key format {relation.key_format} of {relation.name}")
     for column in relation.columns:
         if column.name.lower().startswith(OWN_PREFIX):
-            raise unsupported(f"the column name {column.name}", f"choose a name that does not start with {OWN_PREFIX}")
+            raise unsupported(f"the column name {column.name}", f"use a column name without the prefix {OWN_PREFIX}")
 
 
 def key_field_type(relation: SqlRelation) -> str:

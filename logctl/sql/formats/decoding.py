@@ -273,7 +273,7 @@ class RowDecoder:
 
     def _reason(self, marked: _MarkedRow) -> str:
         if marked.faults & _BAD_WINDOW:
-            return "the key does not end with a window's start timestamp"
+            return "the record's key does not end with a window's start timestamp"
         for reader in (self._key, self._value):
             if marked.faults & reader.fault:
                 return reader.reason(marked.chunk, marked.row)

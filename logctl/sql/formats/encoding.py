@@ -67,7 +67,7 @@ class RowEncoder:
         except ValueError as error:
             raise OperationFailed(
                 f"the {part} of a row of {self._relation.name} cannot be written as {data_format}: {error}",
-                f"filter out such rows, or set {part.upper()}_FORMAT to 'JSON'",
+                f"filter out the rows that {data_format} cannot encode, or set {part.upper()}_FORMAT to 'JSON'",
             ) from None
 
 

@@ -44,7 +44,7 @@ def _check_schema(column_type: ColumnType, data_format: DataFormat) -> None:
         if not (name.isascii() and name.isidentifier()):
             raise UsageError(
                 f"the format {data_format} does not allow the field name {name}",
-                "use a name of ASCII letters, digits and underscores that does not begin with a digit",
+                "use a field name of ASCII letters, digits and underscores that does not begin with a digit",
             )
     for member in column_type.members:
         if data_format == "PROTOBUF" and {column_type.kind, member.kind} <= {"ARRAY", "MAP"}:

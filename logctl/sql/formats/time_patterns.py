@@ -22,7 +22,10 @@ def strptime_pattern(java_pattern: str) -> str:
         if found[0] in _LETTERS:
             parts.append(_LETTERS[found[0]])
         elif found[2] or found[0] in "'[]{}#":
-            raise UsageError(f"the time pattern has the unsupported part {found[0]}", f"use {', '.join(_LETTERS)}")
+            raise UsageError(
+                f"the date and time pattern has the unsupported part {found[0]}",
+                f"write the date and time pattern with {', '.join(_LETTERS)}",
+            )
         else:
             parts.append((found[1] or found[0]).replace("''", "'").replace("%", "%%"))
     return "".join(parts)

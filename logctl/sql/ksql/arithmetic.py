@@ -25,7 +25,8 @@ def arithmetic(operator: str, left: SqlExpression, right: SqlExpression) -> SqlE
         return concatenation(left, right)
     if not types or not all(map(is_number, types)):
         names = f"{ksql_type_name(left.type)} and {ksql_type_name(right.type)}"
-        raise refusal_at(left, f"The operator {operator} cannot combine {names}.", "Convert an operand with CAST.")
+        hint = f"Use CAST to convert the operands of {operator} to types that the operator accepts."
+        raise refusal_at(left, f"The operator {operator} cannot combine {names}.", hint)
     first, second = unified([left, right], "The operands")
     if family(first.type) == "DECIMAL":
         left, right = (first if left.type == NULL_TYPE else left), (second if right.type == NULL_TYPE else right)
@@ -39,7 +40,7 @@ def concatenation(left: SqlExpression, right: SqlExpression) -> SqlExpression:
     for operand in (left, right):
         if operand.type not in ("VARCHAR", NULL_TYPE):
             message = f"The operator || needs STRING operands, not {ksql_type_name(operand.type)}."
-            raise refusal_at(operand, message, "Write CAST(value AS STRING).")
+            raise refusal_at(operand, message, "Convert each operand of || with CAST(value AS STRING).")
     return SqlExpression(f"CAST({left.sql} || {right.sql} AS VARCHAR)", "VARCHAR")
 
 
@@ -51,7 +52,7 @@ def _decimal_arithmetic(operator: str, left: SqlExpression, right: SqlExpression
     whole = {"*": sum(whole_digits) + 1, "%": min(whole_digits)}.get(operator, max(whole_digits) + 1)
     if scale > MAX_PRECISION:
         message = f"The multiplication would give {scale} decimal places; the limit is {MAX_PRECISION}."
-        raise refusal_at(left, message, "CAST an operand to DOUBLE or to a DECIMAL with fewer places.")
+        raise refusal_at(left, message, "CAST an operand of * to DOUBLE, or to a DECIMAL with fewer decimal places.")
     type_ = decimal_type(max(whole + scale, 1), scale)
     # DuckDB keeps the result of two short decimals within 18 digits, and fails on overflow.
     operand_digits = MAX_PRECISION if whole + scale > 18 or max(whole_digits) + scale > 18 else 18
@@ -70,7 +71,7 @@ def _decimal_quotient(left: SqlExpression, right: SqlExpression) -> SqlExpressio
     dividend, divisor = (f"CAST(replace(CAST({side.sql} AS VARCHAR), '.', '') AS HUGEINT)" for side in (left, right))
     shift = scale + 1 + right_scale - left_scale
     if abs(shift) > MAX_PRECISION:
-        raise refusal_at(right, "The divisor has too many decimal places.", "CAST an operand to DOUBLE.")
+        raise refusal_at(right, "The divisor has too many decimal places.", "CAST the divisor to DOUBLE.")
     digits = f"{dividend} {'*' if shift >= 0 else '//'} CAST('{10 ** abs(shift)}' AS HUGEINT) // {divisor}"
     unit = f"CAST('0.{'0' * scale}1' AS {decimal_type(MAX_PRECISION, scale + 1)})"
     return SqlExpression(f"CAST(CAST({digits} AS DECIMAL(38,0)) * {unit} AS {type_})", type_)

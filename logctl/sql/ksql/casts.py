@@ -57,7 +57,7 @@ def unified(operands: Sequence[SqlExpression], subject: str) -> list[SqlExpressi
         if common is None:
             names = f"{ksql_type_name(type_)} and {ksql_type_name(operand.type)}"
             message = f"{subject} have the incompatible types {names}."
-            raise refusal_at(operand, message, "Convert the values to one type with CAST.")
+            raise refusal_at(operand, message, "Use CAST to convert values of incompatible types to one type.")
         type_ = common
     return [widened(operand, type_) for operand in operands]
 

@@ -25,12 +25,12 @@ UNIT_FUNCTIONS: Final = frozenset({"TIMESTAMPADD", "TIMESTAMPSUB", "DATEADD", "D
 _NUMBER: Final = re.compile(r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:E[+-]?[0-9]+)?")
 _UNSUPPORTED_SUFFIXES: Final = {
     ("OVER", "("): ("A window function (OVER)", QUESTION_HINT),
-    ("FILTER", "("): ("FILTER after an aggregate", "Put a CASE expression inside the aggregate."),
+    ("FILTER", "("): ("FILTER after an aggregate", "To filter an aggregate's rows, use CASE in its argument."),
     ("AT", "TIME"): ("AT TIME ZONE", "Use CONVERT_TZ."),
-    ("::",): ("The cast operator ::", "Write CAST(value AS type)."),
+    ("::",): ("The cast operator ::", "To convert a value to another type, write CAST(value AS type)."),
     ("=>",): ("A lambda function (=>)", ""),
     ("==",): ("The operator ==", "Compare with =."),
-    ("ILIKE",): ("ILIKE", "Write LCASE(value) LIKE 'pattern'."),
+    ("ILIKE",): ("ILIKE", "To match a pattern in any letter case, write LCASE(value) LIKE 'pattern'."),
     ("NOT", "ILIKE"): ("ILIKE", "Write LCASE(value) NOT LIKE 'pattern'."),
 }
 
@@ -108,21 +108,26 @@ class ExpressionParser(TokenCursor):
         last = self._next if has_point else self._curr
         end = last.start + len(last.text)
         if not _NUMBER.fullmatch(number) or self.sql[end : end + 1].isidentifier():
-            self.fail("This number is malformed.", "Put backticks around a name that starts with a digit.")
+            self.fail("A numeric literal is malformed.", "Put backticks around a name that starts with a digit.")
         self._advance(1 + has_point)
         return exp.Literal(this=number, is_string=False)
 
     def _construct(self) -> exp.Expression | None:
         if self.word() in ("SELECT", "EXISTS") and "SELECT" in (self.word(), self.word(2)):
-            self.fail("A subquery is not supported.", "Give the inner query a name with CREATE ... AS SELECT.")
+            self.fail("A subquery is not supported.", "Define the subquery separately with CREATE ... AS SELECT.")
         if self.word() == "DISTINCT":
             self.fail("DISTINCT is not supported.", "Use GROUP BY.")
         if self.word() in ("INTERVAL", *type_rules.TIME_TYPES) and self._next.token_type == TokenType.STRING:
-            self.fail(f"A literal of the form {self.word()} '...' is not supported.", "Use CAST or TIMESTAMPADD.")
+            self.fail(
+                f"A literal of the form {self.word()} '...' is not supported.",
+                "Use CAST to write a date or time, and TIMESTAMPADD to add an interval.",
+            )
         if self.take("("):
             inner = self.expect_expression()
             if self.word() == ",":
-                self.fail("A list in parentheses is not supported here.", "Leave out the parentheses.")
+                self.fail(
+                    "A list in parentheses is not supported here.", "Write the list of expressions without parentheses."
+                )
             self.expect(")")
             return exp.Paren(this=inner)
         if self.take("CASE"):

@@ -102,7 +102,8 @@ class _Compiler:
                 raise refusal(node, f"{_OPERATOR_NAMES.get(type(node), node.key.upper())} is not supported.")
             result = rule(self, node)._replace(tree=None)
         if len(result.sql) > MAX_SQL_CHARACTERS:
-            raise refusal(node, "The expression is too large.", "Compute a part of the expression in a separate query.")
+            hint = "Compute a part of the SQL expression in a separate query."
+            raise refusal(node, "The SQL expression is too large.", hint)
         return _put(node, result)
 
     def each(self, nodes: Sequence[exp.Expr]) -> list[SqlExpression]:

@@ -40,13 +40,13 @@ def call_function(
         hint = f"The supported aggregates are {', '.join(AGGREGATES)}. {QUESTION_HINT}"
         raise refusal(node, f"The aggregate {name} is not supported.", hint)
     if name in ("EXPLODE", "CUBE_EXPLODE"):
-        hint = "Use unnest() in a SELECT without EMIT."
+        hint = "To turn an array into rows, use unnest() in a SELECT without EMIT."
         raise refusal(node, f"The table function {name} is not supported.", hint)
     if name in ("WINDOWSTART", "WINDOWEND"):
-        raise refusal(node, f"{name} is a column, not a function.", "Leave out the parentheses.")
+        raise refusal(node, f"{name} is a column, not a function.", f"Write {name} without parentheses.")
     if name not in FUNCTIONS:
         hint = name_hint(_KSQL_NAMES.get(name, name), [*FUNCTIONS, *AGGREGATES], "functions")
-        hint = hint if hint.endswith("?") else "docs/ksql.md lists the supported functions."
+        hint = hint if hint.endswith("?") else "docs/ksql.md lists the supported SQL functions."
         raise refusal(node, f"The function {name} is not supported.", hint)
     arguments = compile_all(node.expressions)
     for form in FUNCTIONS[name]:

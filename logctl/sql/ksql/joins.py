@@ -55,25 +55,31 @@ def join_keys(clause: JoinClause, scope: RowScope) -> tuple[list[exp.Expression]
 def _check_inputs(clause: JoinClause, left: NamedInput, right: NamedInput) -> None:
     position, is_table = clause.position, right.relation.kind == "TABLE"
     if left.alias == right.alias:
-        raise refusal(position, f"Both inputs of the join are named {left.alias}.", "Give each input its own alias.")
+        hint = "Give each stream or table of the join its own alias."
+        raise refusal(position, f"Both inputs of the join are named {left.alias}.", hint)
     if left.relation.kind == "TABLE" and is_table:
-        hint = "A SELECT without EMIT can join two tables."
+        hint = "To join two tables, use a SELECT without EMIT."
         raise refusal(position, "A join of two tables is not supported.", hint)
     if left.relation.kind == "TABLE":
         hint = "Put the stream after FROM, and the table after JOIN."
         raise refusal(position, "A join with a table first and a stream second is not supported.", hint)
     if left.relation.topic == right.relation.topic:
-        hint = "Copy the stream with CREATE STREAM ... AS SELECT, and join the copy."
+        hint = "To join a stream with itself, copy it with CREATE STREAM ... AS SELECT, and join the copy."
         raise refusal(position, f"A join of the topic {left.relation.topic} with itself is not supported.", hint)
     for each in (left, right):
         if each.relation.window_size_ms is not None:
             raise refusal(position, f"A join with {each.relation.name}, which has windowed keys, is not supported.")
     if is_table and clause.kind == "FULL":
-        raise refusal(position, "FULL JOIN of a stream with a table is not supported.", "Use JOIN or LEFT JOIN.")
+        raise refusal(
+            position,
+            "FULL JOIN of a stream with a table is not supported.",
+            "To join a stream with a table, use JOIN or LEFT JOIN.",
+        )
     if is_table and clause.within is not None:
         raise refusal(position, f"WITHIN needs two streams, but {right.relation.name} is a table.", "Remove WITHIN.")
     if not is_table and clause.within is None:
-        raise refusal(position, "A join of two streams needs WITHIN.", "Write, for example, WITHIN 1 HOUR before ON.")
+        hint = "Add a time window, such as WITHIN 1 HOUR, before the join's ON clause."
+        raise refusal(position, "A join of two streams needs WITHIN.", hint)
 
 
 def _sides(condition: exp.Expression, scope: RowScope) -> list[exp.Expression]:

@@ -25,8 +25,8 @@ def number_literal(text: str, node: exp.Expr) -> SqlExpression:
     whole, point, fraction = text.lstrip("-").partition(".")
     digits = max(len(whole.lstrip("0")) + len(fraction), 1)
     if digits > MAX_PRECISION:
-        hint = "Write a longer number as a DOUBLE, with an exponent such as 1.5E40."
-        raise refusal(node, f"A number can have at most {MAX_PRECISION} digits.", hint)
+        hint = f"Write a number of more than {MAX_PRECISION} digits as a DOUBLE with an exponent, such as 1.5E40."
+        raise refusal(node, f"A numeric literal can have at most {MAX_PRECISION} digits.", hint)
     type_ = decimal_type(digits, len(fraction))
     if not point:
         value = int(whole.lstrip("0") or "0") * (-1 if text.startswith("-") else 1)
@@ -63,4 +63,4 @@ def time_literal(text: str, type_: str, node: exp.Expr) -> SqlExpression:
         number = f"CAST({time_ms} AS BIGINT)"
         return SqlExpression(number if type_ == "BIGINT" else f"epoch_ms({number})", type_)
     kind = "TIMESTAMP" if type_ == "BIGINT" else type_
-    raise refusal(node, f"{text[:50]!r} is not a {kind}.", f"Write the value like '{_EXAMPLES[kind]}'.")
+    raise refusal(node, f"{text[:50]!r} is not a {kind}.", f"Write a {kind} like '{_EXAMPLES[kind]}'.")

@@ -33,10 +33,10 @@ from logctl.sql.ksql.statements import (
 MAX_STATEMENT_CHARACTERS: Final = 250_000
 _STATEMENTS: Final = "SELECT, CREATE, INSERT, SHOW, LIST, DESCRIBE, DROP, TERMINATE, PAUSE, RESUME, SET and UNSET"
 _CONNECTORS: Final = "Manage connectors with `logctl connector`."
-_REDEFINE: Final = "Drop the stream or table, then create it again."
-_FUNCTIONS: Final = "docs/ksql.md lists the supported functions."
-_VARIABLES: Final = "Write values directly in the statement, without variables."
-_TYPES: Final = "Write the full type in each column definition."
+_REDEFINE: Final = "To change a stream or table, drop it, then create it again."
+_FUNCTIONS: Final = "docs/ksql.md lists the supported SQL functions."
+_VARIABLES: Final = "Write values directly in the SQL statement, without variables."
+_TYPES: Final = "Write the full SQL data type in each column definition, instead of a custom type's name."
 _UNSUPPORTED: Final = {
     "CREATE OR REPLACE": _REDEFINE,
     "CREATE SOURCE CONNECTOR": _CONNECTORS,
@@ -44,7 +44,7 @@ _UNSUPPORTED: Final = {
     "CREATE SOURCE TABLE": "Use CREATE TABLE: every table answers pull queries.",
     "CREATE SOURCE STREAM": "Use CREATE STREAM.",
     "CREATE TYPE": _TYPES,
-    "CREATE VIEW": "Use CREATE STREAM or CREATE TABLE ... AS SELECT.",
+    "CREATE VIEW": "Instead of a view, use CREATE STREAM or CREATE TABLE ... AS SELECT.",
     "CREATE MATERIALIZED VIEW": "Use CREATE TABLE ... AS SELECT.",
     "DROP CONNECTOR": _CONNECTORS,
     "DROP TYPE": _TYPES,
@@ -59,16 +59,16 @@ _UNSUPPORTED: Final = {
     "SHOW PROPERTIES": "The only property that SET accepts is 'auto.offset.reset'.",
     "SHOW TYPES": _TYPES,
     "SHOW VARIABLES": _VARIABLES,
-    "PRINT": "Use `logctl record consume TOPIC`, or SELECT * FROM the topic.",
-    "EXPLAIN": "Use `logctl query describe` for a running query.",
+    "PRINT": "To print a topic's records, use `logctl record consume TOPIC`, or SELECT * FROM the topic.",
+    "EXPLAIN": "`logctl query describe` shows the details of a running query.",
     "ALTER": _REDEFINE,
     "DEFINE": _VARIABLES,
     "UNDEFINE": _VARIABLES,
-    "RUN SCRIPT": "Use `logctl sql -f FILE`.",
-    "SPOOL": "Redirect the output of `logctl sql`.",
+    "RUN SCRIPT": "Run a file of SQL statements with `logctl sql -f FILE`.",
+    "SPOOL": "To save results in a file, redirect the output of `logctl sql`.",
     "ASSERT": "To assert a condition, use a `check` step in a logctl playbook.",
     "UPDATE": "INSERT a row with the same key.",
-    "DELETE": "Produce a tombstone for the key with `logctl record produce`.",
+    "DELETE": "To delete a table's row, produce a tombstone for its key with `logctl record produce`.",
 }
 
 
@@ -78,7 +78,10 @@ def parse_statement(text: str) -> SqlStatement:
     if not statements:
         raise UsageError("The statement is empty.", f"The supported statements are {_STATEMENTS}.")
     if len(statements) > 1:
-        raise UsageError(f"Line {statements[1].line}: A second statement starts here.", "Give one statement at a time.")
+        raise UsageError(
+            f"Line {statements[1].line}: A second statement starts here, but only one SQL statement is allowed.",
+            "Give one statement at a time.",
+        )
     if is_question(text):
         return QuestionStatement(statements[0].text)
     if len(text) > MAX_STATEMENT_CHARACTERS:
@@ -154,7 +157,7 @@ class _StatementParser(SelectParser):
             self.fail_expecting("WITH, AS SELECT or the end of the statement")
         if properties.topic is None or properties.value_format is None:
             missing = "KAFKA_TOPIC" if properties.topic is None else "VALUE_FORMAT"
-            hint = "Write WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')."
+            hint = "Name the topic and its value format, as in WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON')."
             raise refusal(properties.position, f"CREATE {kind} needs the property {missing}.", hint)
         return CreateRelation(kind, name, columns, properties, if_not_exists)
 
@@ -177,7 +180,10 @@ class _StatementParser(SelectParser):
             return InsertSelect(name, self._persistent_select())
         columns = self.enclosed(lambda: self.expect_name("a column name")) if self.word() == "(" else ()
         if self.word() == "SELECT":
-            self.fail("INSERT INTO ... SELECT takes no list of columns.", "Name the columns in the SELECT with AS.")
+            self.fail(
+                "INSERT INTO ... SELECT takes no list of columns.",
+                "Name each column in the SELECT list: expression AS name.",
+            )
         self.expect_any("VALUES", "SELECT")
         return InsertValues(name, columns, self.separated(lambda: self.enclosed(self.expect_expression)))
 
@@ -223,7 +229,8 @@ class _StatementParser(SelectParser):
         if name is None:
             self.fail_expecting("a property in single quotes", "Write SET 'auto.offset.reset' = 'earliest'.")
         if name.lower().removeprefix("ksql.streams.") != "auto.offset.reset":
-            raise refusal(position, f"The property {name!r} is not supported.", "Only 'auto.offset.reset' can be set.")
+            hint = "The SET and UNSET statements support only the property 'auto.offset.reset'."
+            raise refusal(position, f"The property {name!r} is not supported.", hint)
         if is_unset:
             return SetOffsetReset(None)
         self.expect("=")

@@ -33,7 +33,8 @@ __all__ = ["declared_relation", "plan_query", "pull_query_text", "values_query"]
 def plan_query(statement: SqlStatement, relations: Mapping[str, SqlRelation]) -> QueryPlan:
     """`relations`: by name; the inputs, and the target of INSERT INTO. Raises UsageError."""
     if not isinstance(statement, CreateAsSelect | InsertSelect | PushQuery):
-        raise UsageError("The statement is not a continuous query.", "Write SELECT ... EMIT CHANGES.")
+        hint = "Write a continuous query as SELECT ... EMIT CHANGES."
+        raise UsageError("The statement is not a continuous query.", hint)
     select = statement.select
     plan, rows, keys = _plan_inputs(select, relations)
     _check_clauses(select, plan.source)
@@ -83,11 +84,13 @@ def _plan_inputs(
 
 def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
     if select.window is not None and not select.group_by:
-        raise refusal(select.window.position, "WINDOW needs GROUP BY.", "For a single group, write GROUP BY 1.")
+        raise refusal(
+            select.window.position, "A query with WINDOW needs GROUP BY.", "For a single group, write GROUP BY 1."
+        )
     if select.window is not None and source.kind == "TABLE":
         raise refusal(select.window.position, f"WINDOW needs a stream, but {source.name} is a table.")
     if select.having is not None and not select.group_by:
-        raise refusal(select.having, "HAVING needs GROUP BY.", "Filter rows with WHERE.")
+        raise refusal(select.having, "HAVING needs GROUP BY.", "To filter rows without GROUP BY, use WHERE.")
     if select.emit_final and select.window is None:
         raise refusal(select.position, "EMIT FINAL needs a WINDOW.", "Add a WINDOW clause, or write EMIT CHANGES.")
     if select.partition_by and select.group_by:
@@ -98,7 +101,9 @@ def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
     if source.window_size_ms is not None and (keys := select.group_by or select.partition_by):
         clause = "GROUP BY" if select.group_by else "PARTITION BY"
         message = f"{clause} over {source.name}, which has windowed keys, is not supported."
-        raise refusal(keys[0], message, "Query the original stream without windows, or use a SELECT without EMIT.")
+        raise refusal(
+            keys[0], message, "Query the stream that the windowed results come from, or use a SELECT without EMIT."
+        )
 
 
 def _plan_groups(
@@ -109,7 +114,8 @@ def _plan_groups(
     columns = output_columns(select.items, rows, groups, has_window_columns=False)
     having = None if select.having is None else compile_condition(select.having, groups, "HAVING")
     if not groups.aggregates:
-        raise refusal(select.group_by[0], "GROUP BY needs an aggregate.", "Select an aggregate, such as COUNT(*).")
+        hint = "Add an aggregate function, such as COUNT(*), to the SELECT list."
+        raise refusal(select.group_by[0], "GROUP BY needs an aggregate.", hint)
     window = None
     if (clause := select.window) is not None:
         default_ms = 0 if select.emit_final else max(DAY_MS - clause.size_ms, 0)

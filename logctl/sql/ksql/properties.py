@@ -18,8 +18,8 @@ _SUPPORTED: Final = (
 _LATEST_SCHEMA: Final = "Omit the column list to use the subject's latest schema in the schema registry."
 _HINTS: Final = {
     "KEY": "Mark the key column in the column list with KEY or PRIMARY KEY.",
-    "RETENTION_MS": "Set retention.ms on the topic.",
-    "CLEANUP_POLICY": "Set cleanup.policy on the topic.",
+    "RETENTION_MS": "Instead of the property RETENTION_MS, set retention.ms on the topic.",
+    "CLEANUP_POLICY": "Set the topic's cleanup.policy with `logctl config set`, not in the SQL statement.",
     "VALUE_DELIMITER": "The format DELIMITED always separates fields with a comma.",
     "KEY_DELIMITER": "The format DELIMITED always separates fields with a comma.",
     "WRAP_SINGLE_VALUE": "A record value with one column is always wrapped in an object with one field.",
@@ -69,10 +69,10 @@ def _read_property(cursor: TokenCursor, given: dict[str, _Property]) -> None:
     position = cursor.position
     name = (cursor.take_string() or cursor.expect_name("a property")).upper()
     if name not in _SUPPORTED:
-        hint = _HINTS.get(name, f"The supported properties are {', '.join(_SUPPORTED)}.")
-        raise refusal(position, f"The property {name} is not supported.", hint)
+        hint = _HINTS.get(name, f"The supported WITH properties are {', '.join(_SUPPORTED)}.")
+        raise refusal(position, f"The property {name} is not supported in the WITH clause.", hint)
     if name in given:
-        raise refusal(position, f"The property {name} is given twice.")
+        raise refusal(position, f"The property {name} is given twice in the WITH clause.")
     cursor.expect("=")
     position = cursor.position
     text = cursor.take_string()
@@ -88,7 +88,7 @@ def _data_format(given: _Property | None) -> DataFormat | None:
         return None
     if given.text.upper() not in get_args(DataFormat):
         hint = name_hint(given.text, get_args(DataFormat), "formats")
-        raise refusal(given.position, f"The format {given.text!r} is not supported.", hint)
+        raise refusal(given.position, f"The serialization format {given.text!r} is not supported.", hint)
     return cast(DataFormat, given.text.upper())
 
 
@@ -108,7 +108,8 @@ def _column_name(text: str) -> str:
 
 def _window_size_ms(kind: _Property | None, size: _Property | None) -> int | None:
     if kind and kind.text.upper() not in ("TUMBLING", "HOPPING"):
-        raise refusal(kind.position, f"WINDOW_TYPE {kind.text!r} is not supported.", "Use 'TUMBLING' or 'HOPPING'.")
+        hint = "Set WINDOW_TYPE to 'TUMBLING' or 'HOPPING'."
+        raise refusal(kind.position, f"WINDOW_TYPE {kind.text!r} is not supported.", hint)
     if kind is None or size is None:
         if alone := kind or size:
             raise refusal(alone.position, "WINDOW_TYPE and WINDOW_SIZE must be given together.")
@@ -120,4 +121,5 @@ def _window_size_ms(kind: _Property | None, size: _Property | None) -> int | Non
             return size_ms
     except UsageError:
         pass
-    raise refusal(size.position, f"WINDOW_SIZE {size.text!r} is not a duration.", "Write the size like '30 SECONDS'.")
+    hint = "Write WINDOW_SIZE like '30 SECONDS'."
+    raise refusal(size.position, f"WINDOW_SIZE {size.text!r} is not a duration.", hint)

@@ -36,12 +36,12 @@ def declared_relation(statement: CreateRelation, schemas: SqlSchemas | None) -> 
     if not values and value_format in SCHEMA_FORMATS:
         values = _registered(schemas, f"{topic}-value", value_format, position)
         if not values:
-            hint = "List the columns in the statement, or produce a record with a schema first."
+            hint = "List the columns in the CREATE statement, or first produce a record with a schema to the topic."
             message = f"The schema registry has no schema with fields under the subject {topic}-value."
             raise refusal(position, message, hint)
     if not values:
         formats = ", ".join(SCHEMA_FORMATS)
-        hint = f"List the columns after the name. Only the formats {formats} take columns from the schema registry."
+        hint = f"List the columns in the CREATE statement. Only {formats} take columns from the schema registry."
         raise refusal(position, f"The {statement.kind.lower()} {statement.name} has no value columns.", hint)
     if statement.kind == "TABLE" and not keys:
         hint = "Declare the records' key as a column, such as ID STRING PRIMARY KEY."
@@ -82,10 +82,11 @@ def _with_columns(statement: CreateRelation, columns: tuple[SqlColumn, ...]) -> 
 def check_relation(relation: SqlRelation, position: TextPosition) -> None:
     names = [column.name for column in relation.columns]
     if repeated := repeated_name(names):
-        hint = "Rename one of the columns. Names must differ by more than case, also between key and value."
+        hint = f"Rename one column named {repeated}. All key and value column names must differ by more than case."
         raise refusal(position, f"The {relation.kind.lower()} {relation.name} has two columns named {repeated}.", hint)
     if reserved := next((name for name in names if name.upper() in RESERVED_COLUMNS), None):
-        raise refusal(position, f"{reserved} is reserved and cannot name a column.", "Rename or remove the column.")
+        hint = f"Rename or remove the column {reserved}."
+        raise refusal(position, f"{reserved} is reserved and cannot name a column.", hint)
     for column in relation.key_columns:
         check_key_type(column.type, position)
     with _located(position):
@@ -109,7 +110,7 @@ def _check_timestamp(relation: SqlRelation, name: str, position: TextPosition) -
         raise refusal(position, message, name_hint(name, known, "columns"))
     if known[name] not in ("BIGINT", "TIMESTAMP", "VARCHAR"):
         message = f"The TIMESTAMP column {name} has the unsuitable type {types.ksql_type_name(known[name])}."
-        raise refusal(position, message, "Use a BIGINT (milliseconds since 1970), TIMESTAMP or STRING column.")
+        raise refusal(position, message, "A timestamp column must be a BIGINT (ms since 1970), TIMESTAMP or STRING.")
     if (known[name] == "VARCHAR") != bool(relation.timestamp_format):
         hint = "Give TIMESTAMP_FORMAT, such as 'yyyy-MM-dd HH:mm:ss', if and only if the column is a STRING."
         problem = "does not fit the type of" if relation.timestamp_format else "is missing for"
@@ -147,5 +148,5 @@ def _in_upper_case(fields: Sequence[tuple[str, str]], subject: str, position: Te
 
     if repeated := repeated_name([name for name, _ in fields]):
         message = f"The schema of subject {subject} has two fields named {repeated}, which differ only by case."
-        raise refusal(position, message, "List the columns in the statement.")
+        raise refusal(position, message, "List the columns and their types in the CREATE statement.")
     return [(name.upper(), converted(type_)) for name, type_ in fields]

@@ -54,7 +54,7 @@ class RowScope:
     def resolve(self, node: exp.Expression) -> SqlExpression | None:
         if is_aggregate(node):
             hint = "An aggregate needs GROUP BY, and is allowed only in SELECT or HAVING, outside other aggregates."
-            raise refusal(node, f"The aggregate {node.name} cannot be used here.", hint)
+            raise refusal(node, f"The aggregate function {node.name} is not allowed in this part of the query.", hint)
         if not isinstance(node, exp.Column):
             return None
         if isinstance(node.this, exp.Star):
@@ -136,7 +136,7 @@ class GroupScope:
         name, arguments = cast(AggregateFunction, node.name), node.expressions
         if self._rows.inputs[0].relation.kind == "TABLE" and name not in ("COUNT", "SUM", "AVG"):
             message = f"{name} over a table is not supported: the aggregate cannot retract an updated row's old value."
-            raise refusal(node, message, "Over a table, use COUNT, SUM or AVG.")
+            raise refusal(node, message, "To aggregate a table, use COUNT, SUM or AVG.")
         if name.endswith("_BY_OFFSET") and arguments[1:] == [exp.true()]:  # "ignore nulls", which is the default
             arguments = arguments[:1]
         if name == "COUNT" and (not arguments or isinstance(arguments[0], exp.Star)):
@@ -166,7 +166,7 @@ def _aggregate_type(node: exp.Expression, argument_type: str) -> str:
         fits = fits and not types.is_nested(argument_type)
     if not fits:
         message = f"{name} does not take an argument of type {types.ksql_type_name(argument_type)}."
-        raise refusal(node, message, "Convert the argument with CAST.")
+        raise refusal(node, message, f"Use CAST to convert the argument of {name} to a supported type.")
     if name == "SUM" and types.family(argument_type) == "DECIMAL":
         return types.decimal_type(types.MAX_PRECISION, types.decimal_digits(argument_type)[1])
     if name == "SUM" and argument_type == "INTEGER":

@@ -34,7 +34,9 @@ def output_columns(
     for item in expanded:
         value = compile_expression(item.expression, scope)
         if types.NULL_TYPE in types.inner_types(value.type):
-            raise refusal(item.expression, "The type of this NULL is unknown.", "Write CAST(NULL AS type).")
+            raise refusal(
+                item.expression, "The type of this NULL is unknown.", "Give the NULL a type: CAST(NULL AS type)."
+            )
         name = item.alias or _natural_name(item.expression, rows) or next(generated)
         columns.append(OutputColumn(name, value, position_of(item.expression)))
     return columns

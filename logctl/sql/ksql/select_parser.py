@@ -35,7 +35,9 @@ class SelectParser(ExpressionParser):
         """Up to and including EMIT."""
         position = self.position
         if self.word() == "WITH":
-            self.fail("WITH before SELECT is not supported.", "Give the inner query a name with CREATE ... AS SELECT.")
+            self.fail(
+                "WITH before SELECT is not supported.", "Define the subquery separately with CREATE ... AS SELECT."
+            )
         self.expect("SELECT")
         items = self.separated(self._select_item)
         if not self.take("FROM"):
@@ -43,7 +45,7 @@ class SelectParser(ExpressionParser):
         source = self._from_item()
         join = self._join()
         if self.word() in _JOIN_WORDS:
-            hint = "Join the first two inputs in a separate query."
+            hint = "Join the first two streams or tables in a separate query."
             self.fail("A join of more than two inputs is not supported.", hint)
         window = self._window() if self.word() == "WINDOW" else None
         where = self.expect_expression() if self.take("WHERE") else None
@@ -59,7 +61,8 @@ class SelectParser(ExpressionParser):
             name, hint = _UNSUPPORTED_CLAUSES[self.word()]
             self.fail(f"{name} is not supported in a continuous query.", hint)
         if self.word() in (*_CLAUSE_WORDS, *_JOIN_WORDS):
-            self.fail(f"{self.word()} is misplaced or incomplete.", f"The order of the clauses is {_CLAUSE_ORDER}.")
+            hint = f"The order of the clauses in a SELECT is {_CLAUSE_ORDER}."
+            self.fail(f"{self.word()} is misplaced or incomplete.", hint)
 
     def _select_item(self) -> SelectItem:
         position = self.position
@@ -76,7 +79,9 @@ class SelectParser(ExpressionParser):
     def _from_item(self) -> FromItem:
         position = self.position
         if self.word() == "(":
-            self.fail("A subquery is not supported.", "Give the inner query a name with CREATE ... AS SELECT.")
+            self.fail(
+                "A subquery is not supported.", "Define the subquery as a stream or table with CREATE ... AS SELECT."
+            )
         name = self.expect_name("the name of a stream or table")
         if self.word() == "(":
             self.fail(f"The table function {name} is not supported in a continuous query.")
@@ -94,7 +99,11 @@ class SelectParser(ExpressionParser):
         if self.word() not in _JOIN_WORDS:
             return None
         if self.word() not in ("JOIN", "INNER", "LEFT", "FULL"):
-            hint = "Swap the inputs and use LEFT JOIN." if self.word() == "RIGHT" else "Use INNER, LEFT or FULL JOIN."
+            hint = (
+                "Swap the two sides of the join and use LEFT JOIN."
+                if self.word() == "RIGHT"
+                else "Use INNER, LEFT or FULL JOIN."
+            )
             self.fail(f"{self.word()} JOIN is not supported.", hint)
         kind = self.take_any("INNER", "LEFT", "FULL") or "INNER"
         if kind != "INNER":
@@ -141,7 +150,7 @@ class SelectParser(ExpressionParser):
             raise refusal(position, "A window's SIZE must be above zero, and ADVANCE BY between zero and the SIZE.")
         if size_ms > advance_ms * MAX_WINDOWS_PER_RECORD:
             message = f"Each record would belong to more than {MAX_WINDOWS_PER_RECORD} windows."
-            raise refusal(position, message, "Raise ADVANCE BY or lower the SIZE.")
+            raise refusal(position, message, "Raise the window's ADVANCE BY, or lower its SIZE.")
         return WindowClause(size_ms, advance_ms, grace_ms, position)
 
     def _key_expressions(self) -> tuple[exp.Expression, ...]:

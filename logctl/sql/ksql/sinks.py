@@ -53,12 +53,12 @@ def with_new_sink(
     _check_distinct(columns)
     for name, _, place in columns:
         if name.upper() in RESERVED_COLUMNS:
-            raise refusal(place, f"{name} is reserved and cannot name a column.", "Rename the column with AS.")
+            raise refusal(place, f"{name} is reserved and cannot name a column.", f"Rename column {name} with AS.")
     key_columns = [_selected_key(key, columns, position) for key in keys]
     ordered = [*key_columns, *(column for column in columns if not any(column is key for key in key_columns))]
     if len(ordered) == len(key_columns):
         hint = "Also select a column for the record value; AS_VALUE(key) copies a key column into the value."
-        raise refusal(position, "The query selects only key columns.", hint)
+        raise refusal(position, "The query selects only key columns, but needs at least one value column.", hint)
     sink = plan.sink._replace(
         name=statement.name,
         topic=properties.topic or statement.name,
@@ -101,7 +101,7 @@ def _fitted(column: OutputColumn, type_: str) -> SqlExpression:
     sql = cast_sql(value.sql, value.type, type_)
     if sql is None or types.common_type(type_, value.type) != type_:
         message = f"The column {column.name} has the type {types.ksql_type_name(value.type)} in the query"
-        hint = "Convert the value with CAST."
+        hint = f"Convert the column {column.name} to {types.ksql_type_name(type_)} with CAST."
         raise refusal(column.position, f"{message}, but {types.ksql_type_name(type_)} in the target stream.", hint)
     return SqlExpression(sql, type_, None if value.tree is None else cast_node(value.tree, type_))
 
@@ -129,10 +129,11 @@ def _key_format(inherited: DataFormat, keys: Sequence[OutputColumn]) -> DataForm
 def _check_distinct(columns: Sequence[OutputColumn]) -> None:
     if repeated := repeated_name([column.name for column in columns]):
         position = [column.position for column in columns if column.name == repeated][-1]
-        raise refusal(position, f"The SELECT has two columns named {repeated}.", "Rename one of the columns with AS.")
+        hint = f"Rename one of the columns named {repeated} with AS."
+        raise refusal(position, f"The SELECT has two columns named {repeated}.", hint)
 
 
 def _check_no_loop(plan: QueryPlan, sink: SqlRelation, position: TextPosition) -> None:
     if any(each.topic == sink.topic for each in plan.inputs):
         message = f"The query would write to the topic {sink.topic}, which it reads."
-        raise refusal(position, message, "Write to another topic.")
+        raise refusal(position, message, "Write the query's result to a topic that the query does not read.")

@@ -67,7 +67,7 @@ def _extract_json_field(text: SqlExpression, path: SqlExpression) -> str:
     written = string_literal(path) or ""
     steps = list(_JSON_STEP.finditer(written))
     if written != "$" + "".join(step.group() for step in steps):
-        hint = "Write the path like '$.items[0].name'."
+        hint = "Write the JSON path like '$.items[0].name'."
         raise refusal_at(path, f"The JSON path {written[:80]!r} is not supported.", hint)
     converted = "".join(f"[{step[2]}]" if step[2] else f'."{step[1] or step[3] or step[4]}"' for step in steps)
     return f"json_extract_string(TRY_CAST({text.sql} AS JSON), {quote_text('$' + converted)})"

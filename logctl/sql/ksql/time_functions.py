@@ -30,7 +30,7 @@ def _zone(zone: SqlExpression | None) -> int | str:
     if fixed := _FIXED_ZONE.fullmatch(name):
         return (int(fixed[2] or 0) * 60 + int(fixed[3] or 0)) * (-1 if fixed[1] == "-" else 1)
     if duckdb_refusal(_ZONE_QUERY, name):
-        hint = "Write a name such as 'Europe/Berlin' or 'UTC', or an offset such as '+02:00'."
+        hint = "Write a time zone name such as 'Europe/Berlin' or 'UTC', or an offset such as '+02:00'."
         raise refusal_at(zone, f"The time zone {name[:60]!r} is unknown.", hint)
     return quote_text(name)
 
@@ -55,7 +55,7 @@ def _pattern(java_pattern: str, argument: SqlExpression) -> str:
 def _format(utc: str, pattern: SqlExpression, zone_name: SqlExpression | None = None) -> str:
     zone, text = _zone(zone_name), string_literal(pattern) or ""
     if not text:
-        raise refusal_at(pattern, "The time pattern is empty.")
+        raise refusal_at(pattern, "The date and time format pattern is empty.")
     zone_letters = [found for found in _QUOTED_OR_ZONE.finditer(text) if found[1]]
     if not zone_letters:
         return f"strftime({_to_local(utc, zone)}, {quote_text(_pattern(text, pattern))})"
@@ -74,7 +74,7 @@ def _offset_text(letters: str, local: str, zone: int | str, pattern: SqlExpressi
     if letters == "z" and zone == 0:
         return "'UTC'"
     if letters not in ("X", "XX", "XXX", "Z"):
-        hint = "Use XXX for the UTC offset."
+        hint = "Write XXX in the time pattern for the offset from UTC, such as +02:00."
         raise refusal_at(pattern, f"The time pattern has the unsupported part {letters}.", hint)
     minutes = f"date_diff('minute', _t, {local})"
     sign = f"CASE WHEN {minutes} < 0 THEN '-' ELSE '+' END"
@@ -87,7 +87,7 @@ def _parse(text: SqlExpression, pattern: SqlExpression, zone_name: SqlExpression
     """A TIMESTAMP in UTC. An offset in the text wins over the time zone."""
     zone, converted = _zone(zone_name), _pattern(string_literal(pattern) or "", pattern)
     if not converted:
-        raise refusal_at(pattern, "The time pattern is empty.")
+        raise refusal_at(pattern, "The date and time format pattern is empty.")
     if "%z" in converted.replace("%%", ""):
         patterns = f"[{quote_text(converted)}, {quote_text(converted.replace('%z', 'Z'))}]"
         return f"epoch_ms(epoch_ms({_in_1970(text.sql, converted, patterns)}))"

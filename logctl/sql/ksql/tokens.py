@@ -126,7 +126,7 @@ class TokenCursor(Parser):
     def nested(self) -> Iterator[None]:
         self._nesting += 1
         if self._nesting > MAX_NESTING:
-            hint = "Split the statement into several queries."
+            hint = "Split the deeply nested SQL statement into several queries."
             self.fail(f"The statement nests more than {MAX_NESTING} levels deep.", hint)
         yield
         self._nesting -= 1
@@ -156,7 +156,7 @@ class TokenCursor(Parser):
             self.fail_expecting(expected, hint if is_reserved else "")
         name = self.word() or self._curr.text
         if not name or not name.isprintable():
-            self.fail("A name cannot be empty or hold control characters.")
+            self.fail("A name in a SQL statement cannot be empty or contain control characters.")
         self._advance()
         return name
 

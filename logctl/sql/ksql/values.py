@@ -83,7 +83,7 @@ def _value(node: exp.Expression, type_: str, column: str) -> str:
     if sql is None or not fits:
         given = f"a value of type {types.ksql_type_name(value.type)}" if number is None else number
         message = f"A value for the column {column} must fit the type {types.ksql_type_name(type_)}; {given} does not."
-        raise refusal(node, message, "Correct the value, or convert it with CAST.")
+        raise refusal(node, message, f"Correct the value for the column {column}, or convert it with CAST.")
     return sql
 
 

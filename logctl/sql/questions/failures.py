@@ -30,12 +30,12 @@ def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlErr
     if isinstance(error, duckdb.OutOfMemoryException) or "Out of Memory Error" in text:
         return OperationFailed(
             "the query needs more memory than its limit, or more temporary disk space than is free",
-            "raise the limit with --memory, or select fewer columns and rows",
+            "raise the query's memory limit with --memory, or select fewer columns and rows",
         )
     if isinstance(error, duckdb.PermissionException):
         return UsageError(
             f"a query may read only files given with --allow-file: {_sentence(text).partition(' - ')[0]}",
-            "name the file with --allow-file",
+            "to let the query read a file, name the file with --allow-file",
         )
     if (unknown := _UNKNOWN_FUNCTION.search(text)) and _is_ksql_function(name := unknown[1].upper()):
         return UsageError(

@@ -81,7 +81,8 @@ class QuestionSyntax:
             if table.start in views:
                 written = (_CALL if table.function else _TABLE).match(text, table.start)
                 if written is None:
-                    raise UsageError(f"the table name {table.name} cannot be parsed", "remove comments inside the name")
+                    hint = "remove SQL comments inside the table name"
+                    raise UsageError(f"the table name {table.name} cannot be parsed", hint)
                 view = quote_name(views[table.start])
                 if not table.alias and table.start not in self._bare_starts:
                     view += f" {quote_name(table.visible_name)}"
@@ -120,7 +121,8 @@ class QuestionSyntax:
                 self._bare_starts.add(found.start(1))
                 return table._replace(start=found.start(1))
         raise UsageError(
-            f"the table name {table.name} is not supported at this position", "write SELECT * FROM before the name"
+            f"the table name {table.name} is not supported at this position in the SQL statement",
+            "write SELECT * FROM before the table name",
         )
 
     def _note_columns(self, node: SyntaxNode) -> None:
@@ -181,7 +183,7 @@ def _single_statement(database: duckdb.DuckDBPyConnection, text: str) -> bytes:
         raise UsageError("the statement is longer than 1 MiB or contains a NUL character")
     kinds = [statement.type.name for statement in database.extract_statements(text)]
     if len(kinds) != 1:
-        raise UsageError(f"expected one statement, but found {len(kinds)}")
+        raise UsageError(f"expected one SQL statement, but found {len(kinds)}")
     if kinds[0] != "SELECT" and not (kinds[0] == "MULTI" and "pivot" in text.lower()):
         raise UsageError(f"expected a SELECT; DuckDB's {kinds[0]} statement is not supported")
     blanked = bytearray(encoded)

@@ -126,7 +126,7 @@ class TopicFields:
         if self.needs_all and self.has_too_many:
             raise UsageError(
                 f"the values of topic {self.topic} have more than {MOST_FIELDS:,} different fields",
-                "name the columns instead of *, or select _value (the whole record value)",
+                "name the columns instead of SELECT *, or select _value (the whole record value)",
             )
         needed = [column for column in self.all_columns() if self.needs_all or column.name.lower() in self.lower_names]
         for column in needed:
@@ -134,7 +134,7 @@ class TopicFields:
                 raise UsageError(
                     f"topic {self.topic} has more than {MOST_SPELLINGS} spellings of the field {column.field!r} "
                     "that differ only by case",
-                    f"read a single spelling with _value ->> {quote_text(column.field)}",
+                    f"to read the field in one exact spelling, select _value ->> {quote_text(column.field)}",
                 )
         return needed
 

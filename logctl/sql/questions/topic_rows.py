@@ -30,7 +30,7 @@ from logctl.wire.records import read_header_section
 _FITS, _UNREADABLE, _SUSPECT = 0, 1, 2
 _FIRST_SUSPECTS: Final = 50
 _SCHEMA_ID_END: Final = 5
-_NOT_AN_OBJECT: Final = "the value is not a JSON object"
+_NOT_AN_OBJECT: Final = "the record's value is not a JSON object"
 _LATEST_COLUMNS: Final = "_partition, _offset, _timestamp_ms, _key, _value IS NULL AS is_tombstone"
 _BEGINS_OBJECT: Final = np.array([byte in b"{ \t\r\n" for byte in range(256)])
 """By the first byte of a document; index -1 is for none."""

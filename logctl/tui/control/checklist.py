@@ -75,7 +75,7 @@ class Checklist:
     @property
     def result(self) -> str:
         done = sum(step.state is StepState.DONE for step in self.steps)
-        return f"{done} of {len(self.steps)} steps done" if self.steps else "report only; nothing was changed"
+        return f"{done} of {len(self.steps)} steps done" if self.steps else "the playbook made no changes"
 
 
 class ChecklistRun:

@@ -35,7 +35,7 @@ def parsed(text: str, chosen: str | None, actions: Sequence[Action]) -> Action |
     for typed in (chosen, text.strip()) if chosen and takes_name else (text.strip(), chosen or ""):
         if typed and (meaning := _meaning(typed, known)) is not None:
             return meaning
-    raise UsageError(f"{text!r} is neither a view nor an action", "press ? to list the views and actions")
+    raise UsageError(f"{text!r} is not a dashboard view or action", "press ? to list the views and actions")
 
 
 def _meaning(typed: str, known: Sequence[Action]) -> Action | tuple[str, str] | None:

@@ -18,13 +18,13 @@ if TYPE_CHECKING:
 
 EVERYWHERE: Final = (
     ("1-9", "go to a tab"), ("tab", "next panel or page"),
-    (":", "open a view, run a change"), ("/", "filter rows, e.g. lag>100"),
+    (":", "run a command, open a view"), ("/", "filter rows, e.g. lag>100"),
     ("j k g G", "down, up, first, last row"), ("space V U", "mark a row, all, none"),
     ("d v", "all details, detail pane"), ("< > o", "sort by column, reverse"),
     ("z", "only rows with faults"), ("i", "internal topics, groups"),
     ("w", "show extra columns"), ("c C", "copy name, shell command"),
     ("r p", "refresh now, pause"), ("+ -", "refresh faster, slower"),
-    ("esc q", "back; first view: q quits"), ("Q", "quit the dashboard"),
+    ("esc q", "back; q quits in top view"), ("Q", "quit the dashboard"),
 )  # fmt: skip
 _KEY_CELLS: Final = 11
 _SCROLL: Final = {"j": 1, "down": 1, "k": -1, "up": -1, "pagedown": 10, "space": 10, "pageup": -10}

@@ -52,7 +52,7 @@ _TIMEOUT_S: Final = 60.0
 _STOP_TIMEOUT_S: Final = 10.0
 _RESULTS_EVERY_S: Final = 0.1
 """A plan can verify thousands of resources at once, and each notification repaints the screen."""
-_NOTHING_CHANGED: Final = "cancelled: nothing was changed"
+_NOTHING_CHANGED: Final = "the operation was cancelled; nothing was changed"
 _numbers: Final = count(1)
 
 
@@ -230,8 +230,8 @@ class Job:
             with self.cluster.connect(FrontEnd(), _STOP_TIMEOUT_S / 2) as session:
                 self.still_moving, sentence = moves_left(session, self.effect.moves.copied_bytes, self.progress.waiting)
         except LogctlError:
-            hint = "type :reassignments to see the progress"
-            return Cancelled("the dashboard stopped following the job; started reassignments continue", hint)
+            hint = "type :reassignments to see the progress of the partition moves"
+            return Cancelled("the dashboard stopped tracking the reassignment; started moves continue", hint)
         return Cancelled(sentence)
 
     def _connect(self) -> AbstractContextManager[Session]:
@@ -304,7 +304,7 @@ class Job:
         elif isinstance(event, Unjournalled):
             self._warn(event.sentence)
         elif isinstance(event, Unwritten):
-            self._warn(f"all steps are done, but {event.error.message}")
+            self._warn(f"all steps of the change are done, but {event.error.message}")
         self.progress.note(event)
         if not isinstance(event, ItemDone | Verified) or time.monotonic() - self._notified_s >= _RESULTS_EVERY_S:
             self._notified_s = time.monotonic()

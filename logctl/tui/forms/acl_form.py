@@ -121,7 +121,7 @@ class AclForm(HandMadeForm):
         if values["role"] == _CONSUMER:
             require(values, "group", "name the consumer's group")
         elif values["role"] != _PRODUCER:
-            require(values, "operation", "choose at least one operation")
+            require(values, "operation", "choose at least one ACL operation")
 
     def effect(self, session: Session, request: FormRequest, width: int) -> list[Line]:
         from logctl.admin.access.acls import Grant

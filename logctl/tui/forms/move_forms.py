@@ -75,7 +75,7 @@ class MoveForm(HandMadeForm):
 
     def check(self, values: FieldValues) -> None:
         require(values, "partitions", "name the partitions to move")
-        require(values, "to", "choose the target brokers")
+        require(values, "to", "choose the brokers to move the partitions to")
 
 
 class RebalanceForm(HandMadeForm):
@@ -103,7 +103,7 @@ class RebalanceForm(HandMadeForm):
                 "by",
                 "Even out",
                 FieldKind.CHOICE,
-                "The quantity that should be about equal on all brokers.",
+                "The measure of load that balancing makes about equal on all brokers.",
                 "",
                 _GOALS,
                 is_hidden=drains,
@@ -148,7 +148,7 @@ class NodeForm(HandMadeForm):
                 "blocking",
                 "Allow outage",
                 FieldKind.SWITCH,
-                "Restart even if partitions become unavailable (--blocking).",
+                "Restart the node even if partitions become unavailable (--blocking).",
             ),
             FormField("data", "Data folder", help="The folder given to `logctl up --data`.", placeholder="default"),
         ]

@@ -69,7 +69,7 @@ class QuotaForm(HandMadeForm):
         about = "The quota's entity type. IP quotas limit only the connection rate."
         fields = [FormField("of", "Quota of", FieldKind.CHOICE, about, "", kinds)]
         for name, (label, _) in _ENTITIES.items():
-            about = f"The entity to limit; {DEFAULT_ENTITY} means each entity without its own quota."
+            about = f"The quota's entity; {DEFAULT_ENTITY} means each entity without its own quota."
             fields.append(
                 FormField(
                     name,
@@ -110,7 +110,7 @@ class QuotaForm(HandMadeForm):
             )
         removed = self._removed(values)
         if removed and any(values[name] not in (None, self._given_limits.get(name)) for name in limits):
-            raise FieldProblem(removed[0], "one change cannot both remove and set limits: make two separate changes")
+            raise FieldProblem(removed[0], "one change cannot both remove and set quota limits: make two changes")
         if not removed and all(values[name] is None for name in limits):
             raise FieldProblem(limits[0], "enter a limit")
 

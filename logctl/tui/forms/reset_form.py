@@ -29,11 +29,13 @@ _TYPED: Final = {
     "time": FormField(
         "time", "Time", help="Reset offsets to a time, such as 2h ago or 2026-01-31T12:00 (UTC).", placeholder="5m ago"
     ),
-    "to_offset": FormField("to_offset", "Offset", help="The new offset for every partition.", placeholder="number"),
+    "to_offset": FormField(
+        "to_offset", "Offset", help="The group's new offset in every partition.", placeholder="number"
+    ),
     "shift_by": FormField(
         "shift_by",
         "Shift by",
-        help="Records to skip in every partition; a negative number rewinds.",
+        help="Number of records to skip in every partition; a negative number rewinds the group.",
         placeholder="-100",
     ),
 }
@@ -72,7 +74,7 @@ class ResetForm(HandMadeForm):
                 "topic",
                 COMMA_BEFORE_TOPIC,
             ),
-            FormField("target", "Move to", FieldKind.CHOICE, "The group's position after the reset.", options=_TARGETS),
+            FormField("target", "Move to", FieldKind.CHOICE, "The group's offsets after the reset.", options=_TARGETS),
             typed[0]._replace(note=_moment(values["time"])),
             *typed[1:],
             FormField("remove_members", "Remove members", FieldKind.SWITCH, _REMOVAL_HELP),

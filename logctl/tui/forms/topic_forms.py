@@ -86,7 +86,12 @@ class CreateTopicForm(HandMadeForm):
         cleanup = f"Delete old records, or keep the newest record of each key. Default: {self._default('policy')}."
         return [
             FormField(
-                "topics", "Name", FieldKind.LIST, "Use letters, digits, '.', '_' and '-'.", "required", comma=ANY_COMMA
+                "topics",
+                "Name",
+                FieldKind.LIST,
+                "A topic name has letters, digits, '.', '_' and '-'.",
+                "required",
+                comma=ANY_COMMA,
             ),
             typed("partitions", "Partitions", "Number of partitions, which limits the active consumers per group."),
             typed("replication_factor", "Replicas", "Copies of each partition, at most one per broker."),
@@ -132,7 +137,7 @@ class CreateTopicForm(HandMadeForm):
             warnings.append([("with one replica, a partition is offline while its broker is down", WARNING)])
         elif replicas and min_isr.isdecimal() and 1 < int(replicas) <= int(min_isr):
             warnings.append([(f"min.insync.replicas is {min_isr}: writes stop while one broker is down", WARNING)])
-        return [[(", ".join(parts) or "the brokers' defaults apply", GOOD)], *warnings]
+        return [[(", ".join(parts) or "the topic uses the brokers' defaults", GOOD)], *warnings]
 
 
 def _kept_records(policy: str, retention: str | None) -> list[str]:

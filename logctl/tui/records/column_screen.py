@@ -65,7 +65,7 @@ class ColumnScreen(Dialog[str]):
     def compose(self) -> ComposeResult:
         with Vertical(classes="workbench") as frame:
             frame.border_title = content([[("Columns", KEY)]])
-            yield Input(compact=True, placeholder="search fields, or type $.path, key:$.path or header:NAME")
+            yield Input(compact=True, placeholder="search record fields, or type $.path, key:$.path or header:NAME")
             yield self._options
             yield Static(id="column-problem", classes="line")
         yield WorkbenchKeys([("enter", "add or remove the column"), ("esc", "back"), ("↑ ↓", "choose")])
@@ -81,7 +81,7 @@ class ColumnScreen(Dialog[str]):
 
     def _list(self, typed: str) -> None:
         matching = [field for field in self._samples if typed.lower() in field.lower()]
-        problem = _problem(typed) if typed.startswith(_TYPED) else "no field of this record matches"
+        problem = _problem(typed) if typed.startswith(_TYPED) else "no field of this record matches the search"
         self._listed = sorted(matching, key=lambda field: field != typed)
         self._listed += [typed] if not problem and typed not in matching else []
         width = min(_PATH_CELLS, max(map(len, self._listed), default=0))

@@ -104,7 +104,7 @@ class EditorScreen(Dialog[RecordDraft]):
 
     def _about(self, value: bytes | None) -> Span:
         if value is None:
-            return "null: deletes the key in a compacted topic", WARNING
+            return "null value: deletes the key in a compacted topic", WARNING
         size = size_text(len(value))
         if self._forms["value"] == SCHEMA:
             return "JSON, sent encoded with a registry schema", MUTED
@@ -176,7 +176,7 @@ class EditorScreen(Dialog[RecordDraft]):
             self.dismiss()
         else:
             self._discards = True
-            self._show("#editor-problem", ("press esc again to discard the edits", WARNING))
+            self._show("#editor-problem", ("press esc again to discard the record's edits", WARNING))
 
 
 def _area(field: DraftField, name: str, placeholder: str) -> TextArea:

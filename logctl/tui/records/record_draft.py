@@ -161,14 +161,14 @@ def converted(field: DraftField, form: str, *, one_line: bool = False, original:
     if SCHEMA in (form, field.form):
         raise UsageError(
             "a record's key or value cannot be converted between hex and schema-encoded JSON",
-            "clear its input box first",
+            "clear the input box of the key or value before changing its format",
         )
     data = as_bytes(field.text, field.form, "the field", original) or b""
     text = None if one_line and form == TEXT and form_of(data, one_line=True) != TEXT else as_text(data, form)
     if text is None:
         raise UsageError(
             f"the key or value cannot be converted to {form} without changing its bytes",
-            "keep editing in hex, or clear the input box first",
+            "keep editing the key or value in hex, or clear its input box before you switch the format",
         )
     return DraftField(text, form)
 

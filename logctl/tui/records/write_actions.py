@@ -120,6 +120,7 @@ def _copy_target(text: str) -> RecordAddress:
     target = parse_address(text)
     if target.offset is not None:
         raise UsageError(
-            "the target cannot include an offset: copied records are appended", "write TOPIC or TOPIC:PARTITION"
+            "an offset cannot be given for the target topic, because copied records are appended to its end",
+            "write TOPIC or TOPIC:PARTITION",
         )
     return target

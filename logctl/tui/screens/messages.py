@@ -30,7 +30,7 @@ _POSITIONS = (
     "end           the last records",
     "-1000         the last 1000 records",
     "beginning     the first records",
-    "42            from this offset on, in every partition",
+    "42            from offset 42 on, in every partition",
     "10m ago       from this time on; also 30s ago, 2h ago",
     "2026-01-31T12:00:00Z",
 )
@@ -120,7 +120,9 @@ def _copy(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
     cast("DashboardApp", dashboard).copy_to_clipboard(json_lines(_browsing(dashboard).topic, _records(items)))
     dashboard.say(
-        f"copied {len(items)} records as JSON lines" if len(items) > 1 else f"copied record {items[0]['name']} as JSON"
+        f"copied {len(items)} records to the clipboard as JSON lines"
+        if len(items) > 1
+        else f"copied record {items[0]['name']} to the clipboard as JSON"
     )
 
 
@@ -141,7 +143,7 @@ def _export(dashboard: Dashboard, items: Sequence[Item]) -> None:
         _in_thread(app, lambda: _exported(path, browsing.topic, records, whole, is_confirmed))
         return ""
 
-    lines = ["The file gets one JSON line per record, in the format of `logctl record produce --json`."]
+    lines = ["The export file gets one JSON line per record, in the format of `logctl record produce --json`."]
     title = f"Export {counted(len(records), 'marked record' if table.marks else 'shown record')}"
     app.push_screen(AskScreen(title, lines, take, text=f"{browsing.topic}.jsonl"))
 

@@ -160,7 +160,7 @@ class Overview(ResourceView):
             return causes
         if not self._serious():
             is_partial = any(cause["kind"] == "not-permitted" for cause in causes)
-            checked = "the health checks that this user may run passed" if is_partial else "the health checks passed"
+            checked = "all health checks permitted to this user passed" if is_partial else "the health checks passed"
             causes.insert(0, plain_cause("sound", "good", "Nothing needs attention", checked))
         if (moves := self.store.fact(HEALTH.name, "moves")) and self.store.reading(HEALTH.name).error is None:
             topics = ", ".join(sorted({move["topic"] for move in moves}))

@@ -205,7 +205,7 @@ def _meaning(item: Item, fault: str) -> str:
         "under-min-isr": f"{in_sync} of {item['min_isr']} required replicas in sync: acks=all writes fail",
         "at-min-isr": "acks=all writes fail if one more replica falls behind",
         "under-replicated": f"{in_sync} of {len(item['replicas'])} replicas are in sync",
-        "no-preferred-leader": f"the preferred leader, broker {item['replicas'][0]}, is not the leader",
+        "no-preferred-leader": f"the preferred leader, broker {item['replicas'][0]}, is not the current leader",
     }.get(fault, "")
 
 

@@ -54,7 +54,7 @@ def _scope(quota: Item) -> str:
     kinds = " and ".join(_NOUNS.get(part["type"], part["type"]) for part in quota["entity"])
     if any(part["name"] is None for part in quota["entity"]):
         return f"This default quota applies separately to each {kinds} that has no quota of its own."
-    return f"All connections of this {kinds} share the limits; a broker slows down a client that exceeds them."
+    return f"All connections of this {kinds} share the quota; a broker slows down a client that exceeds it."
 
 
 class QuotasView(OptionalView):

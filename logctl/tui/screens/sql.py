@@ -88,7 +88,7 @@ class SqlView(ResourceView):
         Action("sql.again", "Run again", _ask_again, "r"),
         Action("sql.stop", "Stop", lambda dashboard, items: _last_run(dashboard).stop(), "x"),
         Action("sql.copy", "Copy as JSON", _copy, "c", SOME),
-        Action("sql.messages", "Show the statement and its warnings", _show_messages, "M", hint=False),
+        Action("sql.messages", "Show the SQL statement and warnings", _show_messages, "M", hint=False),
     )
     draft = ""
     """The last statement that was submitted here, also if it was refused."""
@@ -164,7 +164,7 @@ class SqlView(ResourceView):
             return "press e to write a query, such as: SELECT * FROM orders LIMIT 10"
         if run.is_running:
             return "waiting for new records…" if run.is_endless else "reading…"
-        return "press e to edit the statement" if run.error or run.is_stopped else "the result has no rows"
+        return "press e to edit the statement" if run.error or run.is_stopped else "the query returned no rows"
 
     def command(self) -> str:
         """With the dashboard's own masks: the context's masks apply by themselves."""
@@ -193,9 +193,9 @@ def _state(run: QuestionRun) -> Line:
     if run.is_running:
         return [(f"{'following new records' if run.is_endless else 'running'}; press x to stop", MUTED)]
     if run.is_cut:
-        return [(f"only the first {rows} are shown; C copies the shell command for the whole result", WARNING)]
+        return [(f"only the first {rows} are shown; press C to copy a command that prints all rows", WARNING)]
     if run.is_stopped:
-        return [(f"stopped after {rows}; press r to run the query again", WARNING)]
+        return [(f"query stopped after {rows}; press r to run it again", WARNING)]
     if run.error is not None:
         return [(f"failed after {rows}" if run.items else "failed", ALERT)]
     return [(f"{rows} in {run.took_s:.1f} s, as of {(time_text(run.started_ms) or '')[11:19]} UTC", MUTED)]

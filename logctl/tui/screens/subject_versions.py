@@ -23,7 +23,7 @@ def _diff(old: Item, new: Item) -> list[str]:
     from logctl.admin.schemas.texts import diff_lines
 
     lines = diff_lines(source_of(old), source_of(new), old["name"], new["name"])[2:]
-    return [line.expandtabs(4) for line in lines] or ["the schemas are the same"]
+    return [line.expandtabs(4) for line in lines] or ["the two compared schemas are the same"]
 
 
 def _previous(versions: Sequence[Item], item: Item) -> Item | None:
@@ -39,7 +39,7 @@ def _show_diff(dashboard: Dashboard, items: Sequence[Item]) -> None:
     *marked, new = sorted(items, key=lambda item: item["version"])
     old = marked[0] if marked else _previous(dashboard.view.items(), new)
     if old is None or len(marked) > 1:
-        raise UsageError("a comparison needs exactly two schema versions", "mark two versions to compare")
+        raise UsageError("a comparison needs exactly two schema versions", "mark two schema versions to compare")
     dashboard.show(f"{new['subject']}: version {old['version']} to {new['version']}", _diff(old, new))
 
 

@@ -40,7 +40,7 @@ def _sizes(session: Session, visible: Sequence[str]) -> ReadItems:
     try:
         return read_rows(session, "topic size")
     except AccessDenied:
-        return ReadItems((), {"sizes": "reading sizes needs the describe permission on the cluster"})
+        return ReadItems((), {"sizes": "reading topic sizes needs the describe permission on the cluster"})
 
 
 SIZES: Final = PolledSource("topic sizes", 10.0, _sizes)

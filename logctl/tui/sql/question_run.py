@@ -86,7 +86,8 @@ class QuestionRun:
         answer = prepare(session, self.text, SqlOptions(on_progress=self._progressed, cancelled=self._cancelled))
         if not isinstance(answer, SqlAnswer):
             raise UsageError(
-                "the SQL view only reads, and this statement changes the cluster", "run the statement with :query apply"
+                "the dashboard's SQL view cannot run a statement that changes the cluster",
+                "run the statement with :query apply",
             )
         self._answer, self.is_endless = answer, answer.is_endless
         try:

@@ -196,7 +196,10 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         (("grant", "--principal", "User:a", "--topic", "t", "--operation", "reed"), "'reed' is not a valid operation"),
         (("grant", "--principal", "User:a", "--group", "g", "--operation", "write"), "does not apply to a group"),
         (("grant", "--principal", "User:a", "--topic", "t", "--pattern", "match"), "literal or prefixed"),
-        (("grant", "--principal", "User:a", "--topic", "t"), "no operation was named\nhint: add --operation with read"),
+        (
+            ("grant", "--principal", "User:a", "--topic", "t"),
+            "no operation was named\nhint: name the ACL operation with --operation",
+        ),
         (
             ("grant", "--principal", "User:a", "--operation", "read", "--topic", "ord*"),
             "not as a pattern\nhint: to match every topic with this prefix, use the name ord with --pattern prefixed",

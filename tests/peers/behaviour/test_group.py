@@ -189,9 +189,9 @@ def test_a_group_that_has_read_everything_is_ok(logctl: Logctl, group: Group) ->
     assert (found["total_lag"], found["verdict"], found["time_lag_ms"]) == (0, "ok", 0)
     table = logctl("group", "lag", group.name).out.splitlines()
     assert table[0] == f"group {group.name}, state Empty, partitions 2, total lag 0"
-    assert table[1] == "ok: all records are read"
+    assert table[1] == "ok: the group has read all records"
     [_, row] = logctl("group", "lag", group.name, "--summary").out.splitlines()
-    assert re.split(" {2,}", row) == [group.name, "Empty", "2", "0", "0 ms", "ok", "all records are read"]
+    assert re.split(" {2,}", row) == [group.name, "Empty", "2", "0", "0 ms", "ok", "the group has read all records"]
 
 
 @ONE_NODE
@@ -272,7 +272,7 @@ def test_the_marks_of_transactions_are_no_lag(
     assert (column(found, "end"), column(found, "lag")) == ([COUNT + 2, COUNT], [0, 0])
     assert (column(found, "uncommitted_lag"), found["total_uncommitted_lag"]) == ([1, 0], 1)
     assert column(found, "waits_for") == [f"transaction {transaction}", None]
-    assert found["reason"] == f"all records are read; 1 record waits for transaction {transaction} to end"
+    assert found["reason"] == f"the group has read all records; 1 record waits for transaction {transaction} to end"
     assert "total lag 0, lag 1 including open transactions" in logctl("group", "lag", group.name).out
     producer.abort_transaction(20)
     group.committed.put(group.topic, {0: COUNT + 1})

@@ -140,7 +140,7 @@ def test_the_quota_that_applies_is_explained(
     ("arguments", "sentence"),
     [
         (("set", "producer_byte_rate=1MiB"), "no user, client id or IP address was named"),
-        (("set", "--user", "a"), "no limit was named"),
+        (("set", "--user", "a"), "no quota limit was named"),
         (("set", "--user", "a", "producer_byte_rate=fast"), "'fast' is not a rate in bytes"),
         (("set", "--user", "a", "producer_byte_rat=5"), "unknown quota limit 'producer_byte_rat'"),
         (("set", "--user", "a", "--ip", "10.0.0.1", "request_percentage=5"), "Kafka has no quotas for user with ip"),

@@ -170,7 +170,7 @@ def test_what_is_wrong_is_found_before_connecting(logctl: Logctl, tmp_path: Path
     assert f"{path}:4: topics[0].partitions: 'six' must be a whole number" in refused.err
     path.write_text("owner: a\ntopics: [{name: x}]\n---\nowner: b\nscope: {topics: ['*']}\n")
     assert "claimed by two owners" in logctl("state", "apply", str(path), env=NOWHERE, code=2).err
-    assert "no state file was named" in logctl("state", "apply", env=NOWHERE, code=2).err
+    assert "no file with the desired cluster state was named" in logctl("state", "apply", env=NOWHERE, code=2).err
     assert "expected one of topics" in logctl("state", "export", "--kind", "groups", env=NOWHERE, code=2).err
     without = "state", "export", "--kind", "acls", "--topic", "x"
     assert "--kind does not include" in logctl(*without, env=NOWHERE, code=2).err

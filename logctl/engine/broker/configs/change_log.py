@@ -98,4 +98,4 @@ def _objections(resource: Resource, name: str, value: str, about: About) -> Iter
     if not about.known:
         yield f"{name} is an unknown setting; it is stored, but has no effect"
     elif not about.acted_on:
-        yield f"{name} is stored, but this node does not act on it"
+        yield f"the setting {name} is stored, but this node does not act on it"

@@ -69,7 +69,7 @@ def check_request(request: ConsumerGroupHeartbeatRequest, version: int, assignor
     if request.member_epoch < STATIC_LEAVING_EPOCH:
         _refuse("MemberEpoch is invalid.")
     if sum(map(len, request.subscribed_topic_names or ())) > MOST_RECORD_BYTES:
-        raise WireError(errors.UNKNOWN_SERVER_ERROR, "The subscription is too large to be stored in one record.")
+        raise WireError(errors.UNKNOWN_SERVER_ERROR, "The consumer's topic subscription is too large to be stored.")
     if request.server_assignor is not None and request.server_assignor not in assignors:
         known = ", ".join(assignors)
         message = f"ServerAssignor {request.server_assignor} is not supported. Supported assignors: {known}."

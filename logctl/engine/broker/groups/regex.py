@@ -86,7 +86,7 @@ class Pattern:
             todo.extend(self._jump[state])
         self._work += len(reached)
         if self._work > MOST_WORK:
-            raise InvalidPattern("the pattern is too expensive to match against the topics of this cluster")
+            raise InvalidPattern("the regular expression is too expensive to match against the topics of this cluster")
         return reached
 
     # Building: each node becomes states that lead to `end`; the answer is where it begins.

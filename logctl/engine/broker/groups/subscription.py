@@ -22,7 +22,7 @@ def version_of(data: bytes) -> int:
         raise MalformedMessage("consumer metadata must be at least two bytes long")
     version = int.from_bytes(data[:2], "big", signed=True)
     if version < 0:
-        raise MalformedMessage(f"version {version} of consumer metadata does not exist")
+        raise MalformedMessage(f"the group member's consumer protocol metadata has the invalid version {version}")
     return min(version, NEWEST)
 
 

@@ -91,7 +91,7 @@ def _stalled_upload(partition: TieredPartition) -> list[TierFailure]:
     if not uploader.has_job or uploader.fault.message or tier.broker.clock() - since_ms < _NO_PROGRESS_MS:
         return []
     message = f"The upload to {tier.store.url} has made no progress for more than {_NO_PROGRESS_MS // 1000} s"
-    hint = "Check the storage service, the network and the broker's disk. The upload resumes automatically"
+    hint = "Check the remote storage, the network and the broker's disk. The segment upload resumes automatically"
     return [TierFailure(TierTask.UPLOAD, message, hint, since_ms)]
 
 

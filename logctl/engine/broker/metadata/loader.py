@@ -56,7 +56,7 @@ LARGEST_BATCH_BYTES: Final = 8 << 20
 """What Apache's readers of the metadata log accept."""
 _READ_BYTES: Final = 1 << 20
 _HINT: Final = "Nothing was changed. Restore the node's metadata log directory from a backup"
-_TOO_NEW: Final = "Nothing was changed. Use a version of logctl that supports this metadata"
+_TOO_NEW: Final = "Nothing was changed. Use a version of logctl that can read this node's metadata log"
 
 
 @dataclass(slots=True)
@@ -176,7 +176,7 @@ def first_records(disk: Disk, log_dir: str) -> list[Any]:
     if records is None:
         raise OperationFailed(
             f"{log_dir} has neither metadata records nor a bootstrap.checkpoint",
-            "Restore the directory from a backup, or format an empty one with: logctl node format",
+            "Restore the metadata log directory from a backup, or format an empty one with: logctl node format",
         )
     return records
 

@@ -200,7 +200,8 @@ class MetadataFetcher:
         offset = min(parting.end_offset, own_end if own_end >= 0 else parting.end_offset)
         if offset < committed:
             raise DivergedBelowCommit(
-                f"the leader's log diverges from this node's at offset {offset}, below the committed offset {committed}"
+                f"the leader's metadata log diverges from this node's at offset {offset}, "
+                f"below the committed offset {committed}"
             )
         self._log.truncate_to(offset)
         if self._voters.truncate(offset):

@@ -336,7 +336,7 @@ class QuorumChannel:
             self._log_event("metadata", f"Stopped fetching metadata from the quorum leader: {contradiction}")
         except DiskFault as fault:
             self._ask_from_ms = self._clock() + _RETRY_MS
-            self._log_event("disk", f"Could not store metadata fetched from the leader: {fault.message}")
+            self._log_event("disk", f"Could not store metadata fetched from the quorum leader: {fault.message}")
             self._metadata.on_flush_failed(fault)
 
     def _download(self) -> None:

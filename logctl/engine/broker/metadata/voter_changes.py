@@ -183,7 +183,7 @@ class VoterChanges:
                 errors.REQUEST_TIMED_OUT, "The quorum leader has not committed a record in its epoch yet; try again"
             )
         if self._asking or metadata.voters.newest.offset >= metadata.high_watermark:
-            raise WireError(errors.REQUEST_TIMED_OUT, "Another change of the voters is under way; try again")
+            raise WireError(errors.REQUEST_TIMED_OUT, "Another change of the quorum voters is under way; try again")
 
     def _check_version(self) -> None:
         if not self._metadata.voters.are_in_the_log:

@@ -561,7 +561,7 @@ class ReplicaManager:
                 directory.checkpoint(self.notes.bounds(directory))
             except DiskFault as fault:
                 directory.failed = True
-                self._log_event("disk", f"{fault.message}. {directory.path} will be recovered at the next start")
+                self._log_event("disk", f"{fault.message}. Log recovery of {directory.path} runs at the next start")
 
 
 def _take_back(replica: Replica) -> None:

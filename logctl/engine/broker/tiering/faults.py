@@ -42,7 +42,7 @@ class TaskFault:
     @property
     def retry_text(self) -> str:
         """For a task that is repeated at `retry_ms`."""
-        return f"The broker tries again, with pauses of at most {self._longest_ms // 1000} s"
+        return f"The broker retries the failed tiered storage task, with pauses of at most {self._longest_ms // 1000} s"
 
     def succeeded(self) -> None:
         if self.message:

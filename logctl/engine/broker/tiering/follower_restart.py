@@ -64,7 +64,7 @@ class FollowerRestart:
         def answered(response: Any) -> None:
             answer = None if response is None else response.topics[0].partitions[0]
             if answer is not None and answer.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
-                hint = "Grant the brokers' principal DESCRIBE on the topic"
+                hint = f"Grant the brokers' principal DESCRIBE on topic {self._replica.topic}"
                 self._failed(LogctlError(f"Broker {self._replica.leader_id} refuses to list offsets", hint))
             elif answer is None or answer.error_code or not self._is_current():
                 self._partition.is_restarting = False

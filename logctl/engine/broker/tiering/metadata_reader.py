@@ -42,7 +42,7 @@ _SILENT_MS: Final = 10_000
 """Failures are reported after so long: a change of leader takes less."""
 _LATEST: Final = -1
 _EARLIEST: Final = -2
-_HINT: Final = "Check the topic with `logctl cluster health`; the brokers need READ and WRITE on the topic"
+_HINT: Final = f"Check topic {METADATA_TOPIC} with `logctl cluster health`; the brokers need READ and WRITE on it"
 
 
 class MetadataPartition:

@@ -31,7 +31,7 @@ _TIMEOUT_MS: Final = 5000
 _RETRY_MS: Final = 250
 _SILENT_MS: Final = 10_000
 """Failures are reported after so long: a change of leader takes less."""
-_HINT: Final = "Check the topic with `logctl cluster health`; the brokers need WRITE on the topic"
+_HINT: Final = f"Check topic {METADATA_TOPIC} with `logctl cluster health`; the brokers need WRITE on it"
 
 
 class _Sending:

@@ -101,7 +101,7 @@ class TieredPartition:
         return LogctlError(
             f"{METADATA_TOPIC} lists no segment for the offsets {hole.start_offset} to {hole.end_offset - 1} of "
             f"{self.key.name}",
-            "Recover the records with `logctl tier restore`, or accept their loss with `logctl topic trim`",
+            "Recover the missing records with `logctl tier restore`, or accept their loss with `logctl topic trim`",
         )
 
     def visit(self, now_ms: int) -> None:

@@ -362,6 +362,7 @@ def _check_progress(keys: OffsetMap, header: BatchHeader, first: int) -> None:
     """The map is full: that ends the round, unless the very first batch does not fit."""
     if keys.latest < first:
         message = (
-            f"The batch at offset {header.base_offset} has {header.count} records, too many for the cleaner's key map"
+            f"The batch at offset {header.base_offset} has {header.count} records, "
+            "too many for the log cleaner's deduplication buffer"
         )
         raise WireError(INVALID_CONFIG, f"{message}: raise log.cleaner.dedupe.buffer.size")
