@@ -359,7 +359,7 @@ def _carry_out(
         raise UsageError(
             f"playbook run {record.run_id} started on cluster {record.cluster_id}, but logctl is connected to "
             f"cluster {whole.cluster_id}",
-            "name the cluster of the playbook run with -b or -C",
+            "use -b or -C to name the cluster on which the playbook run started",
         )
     show_plan(planned)
     if planned.refusals:

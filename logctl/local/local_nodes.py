@@ -250,7 +250,7 @@ def wait_for_end(node: LocalNode, timeout_s: float) -> None:
         if time.monotonic() > deadline:
             raise DeadlineExceeded(
                 f"node {node.node_id} (process {node.pid}) is still stopping after {timeout_s:g} s",
-                f"wait for the node, or end it at once with `kill {node.pid}`: no acknowledged record is lost, but "
+                f"wait for the node to stop, or end it now with `kill {node.pid}`: no acknowledged record is lost, but "
                 "the next start has to recover the logs",
             )
         time.sleep(_POLL_S)

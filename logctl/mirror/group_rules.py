@@ -162,7 +162,7 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
     exclude = "or leave the group out with `logctl mirror run --exclude-group`"
     reasons = {
         GroupVerdict.FOREIGN_OFFSET: (
-            "the target cluster has committed offsets that the mirror did not write",
+            "the committed offsets on the target cluster were not written by the mirror",
             "to continue from the source cluster's offsets, delete the group on the target cluster with "
             "`logctl group delete`",
         ),

@@ -27,7 +27,7 @@ class UnreadableMirrorState(OperationFailed):
         super().__init__(
             f"cannot read the mirror's state in topic {topic}: {problem}",
             "if a newer logctl wrote the mirror's state, use that version; otherwise remove the state with "
-            "`logctl mirror delete` and copy into empty topics",
+            "`logctl mirror delete` and start a new mirror into empty target topics",
         )
 
 

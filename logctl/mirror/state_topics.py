@@ -26,8 +26,8 @@ class MirrorStateLost(RecordsLost):
     def __init__(self, name: str, topic: str) -> None:
         super().__init__(
             f"mirror {name} has lost its state in topic {topic}: the topic was deleted",
-            f"the mirror cannot continue; remove the rest of its state with `logctl mirror delete {name}`, and copy "
-            "into empty topics",
+            f"the mirror cannot continue; remove the rest of its state with `logctl mirror delete {name}`, and start "
+            "a new mirror into empty target topics",
         )
 
 

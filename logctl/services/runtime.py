@@ -130,7 +130,7 @@ class Service:
         if expected and cluster_id != expected:
             raise Declined(
                 f"service {self.name} expects cluster {expected}, but {self._setup.bootstrap} is cluster {cluster_id}",
-                f"check that the bootstrap address and the context name cluster {expected}",
+                f"check that the bootstrap address and the context both refer to cluster {expected}",
             )
         self._describe(cluster_id=cluster_id)
 

@@ -137,7 +137,7 @@ def _place(url: StoreUrl) -> str:
 def _without_store() -> TierObstacle:
     return TierObstacle(
         "the node's settings name no remote store, or have tiered storage switched off",
-        f"set {URL_SETTING} to the store that holds the records, with tiered storage switched on",
+        f"switch tiered storage on, and set {URL_SETTING} to the remote store that holds the uploaded records",
     )
 
 

@@ -580,8 +580,8 @@ class DashboardApp(App[None], inherit_bindings=False):
 
     async def action_quit(self) -> None:
         running = [job for job in self.jobs if not job.state.over]
-        if running and not self._said.startswith("press again"):
-            self.say(f"press again to quit and interrupt {counted(len(running), 'running job')}", error=True)
+        if running and not self._said.startswith("quit again"):
+            self.say(f"quit again to exit and interrupt {counted(len(running), 'running job')}", error=True)
             return
         for job in running:
             job.cancel()

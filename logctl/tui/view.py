@@ -157,6 +157,6 @@ def view_class(name: str) -> type[ResourceView]:
     """The class of a view. Raises UsageError for a name that no view has."""
     found = named(name)
     if found is None:
-        raise UsageError(f"there is no view {name!r}", f"choose from: {', '.join(VIEWS)}")
+        raise UsageError(f"the dashboard has no view {name!r}", f"choose from: {', '.join(VIEWS)}")
     view: type[ResourceView] = import_module(f"logctl.tui.screens.{VIEWS[found].module}").VIEW
     return view

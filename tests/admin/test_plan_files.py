@@ -109,7 +109,7 @@ def test_an_error_is_reported_with_its_position(path: str, value: Any, sentence:
         ("", "plan.json", "plan.json: the file is empty"),
         ('{\n "a": 1,\n b}', "plan.json", "plan.json:3: the text is not JSON: "),
         ('{"title": "a", "title": "b"}', "plan.json", "plan.json: the field 'title' is given twice"),
-        ('{"a":' * 100_000, "plan.json", "plan.json: the YAML document is nested too deeply"),
+        ('{"a":' * 100_000, "plan.json", "plan.json: the JSON document is nested too deeply"),
         ('{"steps": [1e999]}', "plan.json", "plan.json: 1e999 is not a finite number"),
         ("[]", "plan.json", "plan.json: [] is not a JSON object"),
         ("steps: [.nan]", "plan.yaml", "plan.yaml: nan is not a finite number"),

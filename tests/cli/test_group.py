@@ -255,7 +255,7 @@ def test_a_group_that_does_not_exist_is_refused_with_near_names(
     both = logctl("group", verb, group, "nobody-has-this-name")
     assert both.code == 4
     assert both.out.startswith(f"group {group}, ")
-    assert "error: the result is incomplete\n  group nobody-has-this-name does not exist\n" in both.err
+    assert "error: the command's output is incomplete\n  group nobody-has-this-name does not exist\n" in both.err
     assert logctl("group", "list", "nobody-has-this-*").out.split() == ["NAME", "TYPE", "STATE"]
     assert logctl("group", verb, "nobody-has-this-*")[:2] == (0, "")
 

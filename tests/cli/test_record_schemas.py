@@ -190,7 +190,7 @@ def test_an_undecodable_record_is_named_and_keeps_its_bytes(logctl, record, regi
         f"warning: topic {topic}, partition 0, offset {offset}: the value was not decoded: {reason}"
         for offset, reason in (
             (1, "the record key or value does not begin with a schema id"),
-            (2, "the record data does not match its Avro schema: field $.n: the Avro data ends too early"),
+            (2, "the record data does not match its Avro schema: field $.n: the record data ends too early"),
             (3, "the schema registry has no schema with the id 65536"),
         )
     ] + ["error: 3 records could not be decoded"]

@@ -148,7 +148,7 @@ def test_a_name_that_does_not_exist_leaves_the_others_standing(logctl: Logctl, p
     [error] = document["errors"]
     assert (error["name"], error["message"]) == (f"{pair}.c", f"topic {pair}.c does not exist")
     assert f"{pair}.b" in error["hint"]
-    assert done.err == f"error: the result is incomplete\n  topic {pair}.c does not exist\n"
+    assert done.err == f"error: the command's output is incomplete\n  topic {pair}.c does not exist\n"
 
 
 # -- describe ----------------------------------------------------------------------------------------------------------
@@ -203,7 +203,7 @@ def test_a_topic_is_deleted_and_gone(logctl: Logctl, topic: str) -> None:
 def test_nothing_is_deleted_without_confirmation(logctl: Logctl, topic: str) -> None:
     done = logctl("topic", "delete", topic)
     assert (done.code, done.out) == (5, "")
-    assert "no terminal in which to ask for this secret\nhint: add -y to confirm\n" in done.err
+    assert "no terminal for the prompt\nhint: add -y to confirm\n" in done.err
     assert logctl("topic", "describe", topic).code == 0
 
 

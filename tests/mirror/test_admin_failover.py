@@ -131,7 +131,7 @@ def test_a_paused_failover_does_not_undo_a_later_one(
     first = run_command("mirror", "failover", name, "--to", pair.target.address, "--quiet-period", "1ms", "-y")
     assert [pair.target.control(name).phase] == completed
     assert first.code
-    assert f"another command has failed over mirror {name}" in first.err
+    assert f"mirror {name} has been failed over by another command" in first.err
     assert "nothing to do" in failover(pair, name).err
 
 

@@ -127,7 +127,8 @@ def test_each_missing_right_stops_its_topic_until_it_is_granted(pair: ClusterPai
     definition = define(pair, "right")
     found = follow(pair, definition)
     assert {name: stop.cause for name, stop in found.stops.items()} == dict.fromkeys(denied, StopCause.NOT_AUTHORIZED)
-    assert found.stops["right-set"].advice == "grant the mirror's user AlterConfigs on topic right-set on the target"
+    advice = found.stops["right-set"].advice
+    assert advice == "grant the mirror's user AlterConfigs on topic right-set on the target cluster"
     assert {topic.source: topic.partitions for topic in found.topics} == {"right-fine": 1, "right-grow": 1}
     for name, (side, _) in denied.items():
         revoke(side, MIRROR_USER, name)

@@ -78,7 +78,7 @@ def test_a_dry_run_fails_for_a_target_with_other_records_and_a_missing_topic(pai
         side.create("taken")
         side.fill("taken", 1)
     said = dry_run(pair, *only("taken"), "--topic", "misspelt", code=4).err
-    assert "topic taken on the target cluster has records that the mirror did not write; copying would stop" in said
+    assert "topic taken on the target cluster has records that the mirror did not write; the mirror would not" in said
     assert "topic misspelt does not exist on the source" in said
 
 

@@ -53,7 +53,7 @@ def test_the_printed_command_quotes_the_folder(tmp_path):
 
 
 def test_a_missing_context_is_reported(tmp_path):
-    assert "the commands that the alerts suggest use the context prod: create" in setup(tmp_path, *PROD).err
+    assert "alerts suggest commands that need context prod: create" in setup(tmp_path, *PROD).err
 
 
 def test_unedited_files_are_replaced_and_the_interval_is_remembered(folder):

@@ -229,7 +229,7 @@ def test_a_topic_with_only_foreign_records_is_not_written(node: Node, topic: str
     with connected(node) as cluster:
         TableWriter(cluster, topic, topic, Deadline(60)).write([(b"k", b"v")])
     wait_until(lambda: stored(node, topic), "the record can be read")
-    with pytest.raises(AssertionError, match="but no schema registry records"):
+    with pytest.raises(AssertionError, match="but none of them is a schema registry record"):
         RegistryProcess(tmp_path, node.address, "--topic", topic).__enter__().kill()
     assert stored(node, topic) == [(b"k", b"v")]
 

@@ -82,7 +82,7 @@ def test_a_json_value_is_converted_exactly_or_its_record_is_counted(database, co
     [
         (b'{"a": 1', "the value is not JSON"),
         (b"", "the value is not JSON"),
-        (b"null", "the record's value is not a JSON object"),
+        (b"null", "the value is not a JSON object"),
         (b'{"b": "\xff"}', "the value is not UTF-8"),
         (b"[" * 100_000, "the value is nested too deeply"),
         (b'{"a": "secret"}', "the value has a string in the field A, which does not fit the declared type INTEGER"),

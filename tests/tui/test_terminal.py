@@ -127,7 +127,7 @@ def test_a_bug_ends_with_exit_code_1_and_without_the_values_of_variables(node):
 
 def test_a_view_that_does_not_exist_is_named():
     terminal = Terminal("-b", "127.0.0.1:1", "topix")
-    terminal.until("there is no view 'topix'")
+    terminal.until("the dashboard has no view 'topix'")
     assert terminal.process.wait() == 2
 
 

@@ -158,7 +158,7 @@ def restore(
     tier: _Store,
     tier_config: _StoreSettings = None,
     name: Annotated[
-        str | None, Argument("Name of the new topic. Default: the name of the stored topic.", "NEW", "--as")
+        str | None, Argument("Name of the new topic. Default: the topic's name in remote storage.", "NEW", "--as")
     ] = None,
     topic_id: Annotated[
         str | None,

@@ -159,7 +159,7 @@ class CloneOffsets(NamedTuple):
         change, step = moving(self.target, target, new, sentence)
         warnings: tuple[str, ...] = ()
         if is_live(source):
-            warnings = (f"group {self.source} is {source['state']}: its offsets may advance after the copy",)
+            warnings = (f"group {self.source} is {source['state']}: its offsets may advance after they are copied",)
         wants = Wants(looks=(group_resource(self.target),))
         return Plan(title, (change,), (step,), (), warnings, snapshot.cluster_id, wants)
 

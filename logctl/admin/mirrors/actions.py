@@ -92,7 +92,7 @@ def _unstopped_control(target: Cluster, name: str, deadline: Deadline) -> Mirror
 
 def _overtaken(name: str) -> StalePlan:
     hint = f"run `logctl mirror status {name}` to see the mirror's state"
-    return StalePlan(f"another command has failed over mirror {name}", hint)
+    return StalePlan(f"mirror {name} has been failed over by another command", hint)
 
 
 def _refuse_stale(control: MirrorControl, digest: str) -> None:
@@ -101,8 +101,8 @@ def _refuse_stale(control: MirrorControl, digest: str) -> None:
         raise _overtaken(control.name)
     if held_back_digest(control) != digest:
         message = (
-            f"the source's topic settings or ACLs that mirror {control.name} applies to the target at failover have "
-            "changed since the preview"
+            "the source cluster's topic settings or ACLs have changed since the preview, and the failover of "
+            f"mirror {control.name} would apply them to the target cluster"
         )
         raise StalePlan(message, _REPEAT)
 
@@ -150,7 +150,7 @@ def _move_groups(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
         elif group in phase.groups:
             outcomes.sentences[resource] = f"the offsets of group {group} were already moved to the target cluster"
         elif group in planned and outcomes[resource] is None:
-            reasons = group_exceptions(group, found) or [f"no offsets of group {group} were found to move"]
+            reasons = group_exceptions(group, found) or [f"group {group} has no offsets to move to the target cluster"]
             outcomes[resource] = OperationFailed("; ".join(reasons), _REPEAT)
         for sentence in group_exceptions(group, found) if group not in planned else ():
             if sentence not in arguments["warned"]:

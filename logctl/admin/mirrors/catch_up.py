@@ -85,7 +85,7 @@ class CatchUp:
             yield Progressed("partition", state.current_partitions, state.partitions)
             deadline.pause(_POLL_S if state.pending else min(_POLL_S, quiet.left_s))
             if deadline.cancelled:
-                raise Cancelled("the failover was cancelled: the mirror has not been stopped")
+                raise Cancelled("the failover was cancelled before it stopped the mirror")
 
     def check(self, deadline: Deadline, *, is_fenced: bool = False) -> CatchUpState:
         """Raises FailoverRefused where waiting does not help, and the errors of both clusters."""
@@ -155,7 +155,7 @@ class CatchUp:
             raise self.refusal(
                 f"partition {partition_label(min(replaced))} on the source no longer holds the records that the "
                 "mirror read there, for example after a restore from a backup",
-                "start `logctl mirror run`; `logctl mirror status` then shows how to recover",
+                "start `logctl mirror run`; `logctl mirror status` then shows how to resume copying",
             )
 
     def _refuse_growth(self, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> None:
@@ -202,7 +202,7 @@ class CatchUp:
             label = partition_label((target_topic(topic), number))
             if position is not None and position.target_offset:
                 if copy is None or copy.topic_id != position.target_topic_id or copy.end < position.target_offset:
-                    hint = "start `logctl mirror run`; `logctl mirror status` then shows how to recover"
+                    hint = "start `logctl mirror run`; `logctl mirror status` then shows how to resume copying"
                     raise self.refusal(f"the target cluster has lost records copied to partition {label}", hint)
             elif copy is None:
                 pending = pending or f"partition {label} does not exist on the target cluster"

@@ -113,7 +113,7 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
         f"group {group} has members on the source cluster, so it may read records on both clusters"
         if is_active
         else "",
-        foreign and f"{not_copied} for {foreign}: the target has committed offsets that the mirror did not write",
+        foreign and f"{not_copied} for {foreign}: the target cluster's offsets were not committed by the mirror",
         missing and f"{not_copied} for {missing}: they cannot be translated to target offsets",
         early and f"group {group} may repeat or miss records in {early}: its offsets are too old to translate exactly",
     ]

@@ -58,7 +58,7 @@ def mirror_registries(
             registries.append(registry_of(cluster, deadline))
         except UsageError as error:
             hint = f"set schema.registry.url in the {side}'s logctl context, or run the mirror without --schemas"
-            raise UsageError(f"--schemas needs the schema registry of the {side}: {error.message}", hint) from None
+            raise UsageError(f"--schemas needs the {side} cluster's schema registry: {error.message}", hint) from None
     if shared := set(registries[0].service.urls) & set(registries[1].service.urls):
         raise UsageError(
             f"the source and target clusters have the same schema registry, {min(shared)}",
@@ -158,7 +158,7 @@ def _refers_to_failure(entry: RegisteredVersion, failures: Collection[str]) -> M
     for reference in entry.source.references:
         if reference.subject in failures:
             reason = f"it refers to subject {reference.subject}, which is not copied"
-            return _not_copied(entry.subject, reason, f"resolve the problem of subject {reference.subject}")
+            return _not_copied(entry.subject, reason, f"find out why subject {reference.subject} is not copied")
     return None
 
 

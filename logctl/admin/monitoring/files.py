@@ -72,7 +72,7 @@ def write_files(folder: Path, texts: Mapping[str, str], interval_s: int, *, over
         manifest = SetupManifest(interval_s, digests)
         replace_file(folder / _MANIFEST, json.dumps(manifest._asdict(), indent=2) + "\n", 0o666)
     except OSError as error:
-        hint = "for the monitoring files, name a folder that you have permission to write to"
+        hint = "name a writable folder for the monitoring files"
         raise OperationFailed(f"cannot write {error.filename or folder}: {error.strerror}", hint) from None
     return lines
 
@@ -108,7 +108,7 @@ def _declined(folder: Path, states: Mapping[str, _FileState]) -> Declined:
     return Declined(
         f"no file was written: {folder} has files that were edited, or that logctl did not write: "
         f"{names('conflicting')}",
-        f"add --overwrite, which saves a backup of {names('conflicting', 'edited')} and replaces each; or name another "
+        f"add --overwrite to back up and replace {names('conflicting', 'edited')}; or name another "
         "folder and merge the differences",
     )
 

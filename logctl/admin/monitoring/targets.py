@@ -70,7 +70,7 @@ def monitored_cluster(
         return MonitoredCluster(label, targets, context=_context_of(folder, label, bootstrap)), warnings
     if not ports:
         warnings.append(
-            f"the commands that the alerts suggest use the context {label}: create it with `logctl context add`"
+            f"the Prometheus alerts suggest commands that need context {label}: create it with `logctl context add`"
         )
     return MonitoredCluster(label, targets, bootstrap), warnings
 
@@ -91,7 +91,7 @@ def _context_of(folder: Path, label: str, bootstrap: str) -> str:
 
 def _cluster_label(name: str | None, folder: Path | None) -> str:
     if name is None and folder is None:
-        raise UsageError("the given metrics endpoints need a cluster name", "add --cluster NAME")
+        raise UsageError("the cluster that the given metrics endpoints belong to was not named", "add --cluster NAME")
     label = folder.name if name is None and folder else name or ""
     if not _CLUSTER_NAME.fullmatch(label):
         hint = "give --cluster a name of at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit"

@@ -93,8 +93,8 @@ def _order_warnings(chosen: list[HeldPartition]) -> tuple[str, ...]:
     return (
         "after a cancellation, the replicas that were to be removed come last in the replica list, which can change "
         f"the preferred leader of {listed(place_text(one.place) for one in reordered)}; `logctl reassign rollback` "
-        "reverts the whole reassignment with the original order, and `logctl reassign execute --leaders` balances the "
-        "leaders",
+        "reverts the whole reassignment and restores the replica order, and `logctl reassign execute --leaders` "
+        "balances the leaders",
     )
 
 

@@ -65,8 +65,8 @@ def rack_gates(
     elif len(without) < len(racks) and (doubtful := [move for move in moves if may_lose_rack(move)]):
         yield ClosedGate(
             "racks",
-            "the cluster does not report the rack of a stopped broker, and partitions may end in fewer racks than now: "
-            f"{_names(doubtful)}",
+            "the cluster does not report the rack of a stopped broker, and these partitions may end up in fewer racks "
+            f"than now: {_names(doubtful)}",
         )
 
 

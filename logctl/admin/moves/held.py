@@ -94,7 +94,7 @@ def refuse_leaderless(held: list[HeldPartition]) -> None:
     if stuck:
         raise Declined(
             f"{counted(len(stuck), 'partition')} without a leader cannot be copied to other brokers: {listed(stuck)}",
-            "start the brokers that hold the offline partitions, or delete topics that you no longer need",
+            "start the brokers that hold the offline partitions, or delete those partitions' topics if not needed",
         )
 
 

@@ -123,6 +123,6 @@ class DecommissionHere(NamedTuple):
             raise UsageError(
                 f"the nodes in {Path(self.data).absolute()} belong to cluster {nodes[0].cluster_id}, not to the "
                 f"connected cluster {cluster_id}",
-                "connect to the nodes' cluster with -b, or give --data the folder of the connected cluster's nodes",
+                "connect with -b to the cluster in the --data folder, or set --data to the connected cluster's folder",
             )
         return self.operation

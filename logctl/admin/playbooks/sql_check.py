@@ -102,7 +102,7 @@ def question_rows(session: Session, text: str) -> list[dict[str, Any]]:
             rows += batch
             if len(rows) > ROWS_MAX:
                 raise OperationFailed(
-                    f"the `sql` query returns more than {ROWS_MAX:,} rows",
+                    f"the playbook's `sql` query returns more than {ROWS_MAX:,} rows",
                     "aggregate the rows in the SQL query, or add a LIMIT to the query",
                 )
     if session.deadline.cancelled:

@@ -68,7 +68,7 @@ def as_bytes(text: str, form: str, part: str, original: bytes | None = None) -> 
             text = spaced_like(text, original) or compact
         return text.encode()
     except ValueError as error:
-        reason = "write two digits 0-9, a-f for each byte" if form == HEX else str(error)
+        reason = "write two hexadecimal digits for each byte" if form == HEX else str(error)
         raise UsageError(f"{part} is not valid {'JSON' if form in (JSON, SCHEMA) else form}: {reason}") from None
 
 

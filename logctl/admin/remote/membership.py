@@ -90,7 +90,8 @@ class Membership(NamedTuple):
                 raise Declined(
                     f"node id {host.node_id} is in use by a running node that does not use the log directories of "
                     f"{host.name}",
-                    f"give {host.name} a free node_id, or stop the running node and wait {ALIVE_MS // 1000} s",
+                    f"give {host.name} a free node_id, or stop the node that uses id {host.node_id} and wait "
+                    f"{ALIVE_MS // 1000} s",
                 )
 
 

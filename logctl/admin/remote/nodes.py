@@ -262,7 +262,8 @@ class RemoteNodes:
             while left:
                 if self._cancelled.is_set():
                     raise Cancelled(
-                        "the remote operation was cancelled", "the commands running on the hosts were signalled to stop"
+                        "the operation on the hosts was cancelled",
+                        "the commands running on the hosts were signalled to stop",
                     )
                 try:
                     event = work.events.get(timeout=_TURN_S)

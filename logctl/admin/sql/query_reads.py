@@ -118,7 +118,7 @@ def _lost_topic_conditions(
     for query in queries:
         if lost := current.first_lost(names[query.id], query.topic_ids):
             problem = lost.problem("result" if lost.name == query.sink.topic else "input")
-            repair = "check the topic's partitions and settings" if lost.is_replaced else "create the topic"
+            repair = "check the topic's partitions and settings" if lost.is_replaced else f"create topic {lost.name}"
             advice = (
                 f"run `logctl query terminate {query.id}`; or {repair}, and run "
                 f"`logctl query restart {query.id} --from earliest`"

@@ -49,7 +49,10 @@ def _undeclared(report: KindPlan, declared: Declared, kind: str, noun: str, exis
     for name in (name for name in existing if name not in wanted):
         owners = declared.claimants(kind, name)
         if len(owners) == 1 and (owners[0], kind) not in declared.sections:
-            kept = f"undeclared {noun}s in the scope of owner {owners[0]} are kept: its files have no section `{kind}`"
+            kept = (
+                f"undeclared {noun}s in the scope of owner {owners[0]} are kept: "
+                f"the owner's files have no section `{kind}`"
+            )
             report.warnings.extend({kept} - set(report.warnings))
         elif is_undeclared(declared, report, kind, name, f"{noun} {name}"):
             names.append(name)

@@ -154,7 +154,7 @@ def _undecided(application: StreamsApplication, topics: Sequence[str]) -> Operat
     doubts = _some([f"{topic} ({owners[topic].doubt})" for topic in topics])
     kind = AccessDenied if any(owners[topic].denied for topic in topics) else OperationFailed
     return kind(
-        f"these topics may not be internal topics of application {name}: {doubts}",
+        f"these topics might not be internal topics of application {name}: {doubts}",
         "name each topic that must not be deleted with --keep-topic or --input-topic, "
         f"and add --internal-topic '{name}-*' to delete the rest",
     )
@@ -204,8 +204,8 @@ class ResetApplication(NamedTuple):
                 "results"
             )
         warnings.append(
-            f"before the next start, delete the local state of every instance: remove the folder {self.name} in its "
-            "state.dir, or call KafkaStreams.cleanUp()"
+            "before the application starts again, delete the local state of every instance: remove the folder "
+            f"{self.name} in its state.dir, or call KafkaStreams.cleanUp()"
         )
         change, commit = self._commit(state, offsets)
         steps = (commit, *(step._replace(about=(*step.about, change.resource)) for step in deletions.steps))

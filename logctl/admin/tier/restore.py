@@ -169,7 +169,7 @@ class RestoreTopic(NamedTuple):
         if asked.name in snapshot.topics:
             plan = asked._replace(if_not_exists=True).plan(snapshot)
             if plan.warnings:
-                hint = "leave out options that conflict with the existing topic, or restore to a new one with --as NAME"
+                hint = "omit options that conflict with the existing topic, or restore to a new topic with --as NAME"
                 raise UsageError("; ".join(plan.warnings), hint)
             return plan
         # A batch is not larger than its segment; the largest is known only when all bytes are read.

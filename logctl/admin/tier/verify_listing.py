@@ -16,8 +16,8 @@ TierFindingKind = Literal["missing", "damaged", "uncovered", "orphaned"]
 class TierFinding(TypedDict):
     kind: Annotated[
         TierFindingKind,
-        "kind of fault: missing or damaged (an object), uncovered (offsets that are neither on disk nor in a remote "
-        "segment) or orphaned (an object that belongs to no segment)",
+        "kind of fault: missing or damaged (an object in remote storage), uncovered (offsets that are neither on disk "
+        "nor in a remote segment) or orphaned (an object that belongs to no segment)",
     ]
     partition: int | None
     first_offset: int | None

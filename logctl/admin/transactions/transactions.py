@@ -101,7 +101,8 @@ class AbortHanging(NamedTuple):
         if not self.forced:
             raise OperationFailed(
                 f"the transaction is not hanging: {known}, and will end the transaction at its timeout",
-                f"run `logctl txn terminate {before['held_by']}` to end the transaction now, or add --force",
+                f"run `logctl txn terminate {before['held_by']}` to end the transaction now, or add --force to abort "
+                "it in this partition only",
             )
         return (f"{known}; if the transaction commits after this abort, its records in this partition are lost",)
 

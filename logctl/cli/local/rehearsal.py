@@ -230,7 +230,7 @@ def _create_topics(session: Session, seen: Snapshot) -> None:
     ]
     if wanted:
         _carry_out(session, CombinedOperation(f"create {len(wanted)} topics", tuple(wanted)))
-    note(f"created {counted(len(wanted), 'topic')} on the test cluster as in the real cluster, without records")
+    note(f"copied {counted(len(wanted), 'topic')} from the real cluster to the test cluster, without records")
 
 
 def _create_users(session: Session, real: Session) -> None:

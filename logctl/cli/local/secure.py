@@ -55,7 +55,7 @@ def confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None
     if can_ask() and not agreed("Start without a login"):
         raise Declined(
             "no node was started: opening a listener without a login was not confirmed",
-            "docs/security.md shows how to require a login",
+            "docs/security.md shows how to make clients log in on a listener",
         )
 
 

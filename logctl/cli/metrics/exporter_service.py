@@ -82,7 +82,7 @@ class ExporterService:
 
     def _unready(self) -> str:
         error = self._latest_error
-        return "" if error is None else f"the cluster cannot be read: {error.message}"
+        return "" if error is None else f"the exporter cannot read the cluster's metrics: {error.message}"
 
     def _collect(self, scrape_timeout_s: float = math.inf) -> list[Family]:
         reserved_s = min(scrape_timeout_s * _RESERVED_SHARE, _MOST_RESERVED_S)

@@ -247,7 +247,7 @@ def format_(
     from logctl.cli.local.apache_nodes import ApacheFlags, format_by_config, format_folder
 
     if (config is None) == (data is None):
-        raise UsageError("give either --config FILE or --data DIR to format")
+        raise UsageError("select the log directories to format with either --config FILE or --data DIR")
     flags = ApacheFlags(nodes, controllers, kafka_version, kafka_home)
     if sum((standalone, first is not None, joining)) > 1:
         raise UsageError("--standalone, --initial-controllers and --no-initial-controllers exclude each other")

@@ -36,7 +36,7 @@ def scram_options(users: Mapping[str, Secret]) -> list[str]:
         if not name.isprintable() or set(name) & set(',"'):
             raise UsageError(
                 f"Apache Kafka cannot create the SCRAM user {name!r} when it formats a log directory",
-                "use a name without commas, double quotes and unprintable characters",
+                "use a user name without commas, double quotes or unprintable characters",
             )
         for bits in (256, 512):
             salt = os.urandom(24)

@@ -50,7 +50,7 @@ class Login(NamedTuple):
     @property
     def refusal_hint(self) -> str:
         if self.is_token:
-            return "the delegation token may have expired: see `logctl token list`"
+            return "the delegation token may have expired: `logctl token list` shows the expiry times"
         return "check the user name and the password; the broker does not report which is wrong"
 
     def dialogue(self, host: str) -> Dialogue:

@@ -93,7 +93,7 @@ def plugin_source(text: str, name: str | None = None, repository: str | None = N
         source = PluginSource(text.split(":")[1], text, repository=repository)
     elif not Path(text).is_file():
         raise UsageError(
-            f"{text} is neither a file, nor a known plugin, nor Maven coordinates",
+            f"{text} is not a file, a known Connect plugin or Maven coordinates",
             f"give an archive file, a known plugin ({', '.join(SHORT_NAMES)}), or "
             "GROUP:ARTIFACT:VERSION[:PACKAGING[:CLASSIFIER]]",
         )

@@ -19,8 +19,8 @@ TOMBSTONES_GIVEN_UP: Final = 0
 def records_expired(partition: TopicPartition, position: CopyPosition, first_offset: int) -> PartitionStop:
     return PartitionStop(
         StopCause.RECORDS_EXPIRED,
-        f"the source deleted {_offsets(position.source_offset, first_offset)} of {_named(partition)} before the mirror "
-        "had read that far",
+        f"the source cluster deleted {_offsets(position.source_offset, first_offset)} of {_named(partition)} "
+        "before the mirror had read that far",
         f"raise the source topic's retention, then {_resume(partition)} to continue at offset {first_offset}",
         _skipped_to(position, first_offset, -1),
     )

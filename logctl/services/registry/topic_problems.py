@@ -11,8 +11,8 @@ from logctl.services.registry.state import RegistryState
 
 EXPORT_HINT: Final = (
     "the registry's memory may be the last copy of the schemas: run `logctl schema export DIR` before the registry "
-    "stops; then stop all instances, delete the topic if it exists, start the registry, and run `logctl schema import "
-    "DIR`"
+    "stops; then stop all registry instances, delete the schemas topic if it exists, start the registry, and run "
+    "`logctl schema import DIR`"
 )
 _GRANT_HINT: Final = "grant the schema registry's Kafka user the missing ACL with `logctl acl grant`"
 
@@ -21,7 +21,7 @@ def check_content(state: RegistryState, topic: str, start_offset: int, skipped: 
     """Raises UnsuitableTopic for a loaded topic that must not be written to. Returns a warning, if there is one."""
     if skipped and not state.has_records:
         raise UnsuitableTopic(
-            f"topic {topic} has records, but no schema registry records",
+            f"topic {topic} has records, but none of them is a schema registry record",
             "name a new or empty topic for the schema registry with --topic",
         )
     if not start_offset or state.has_origin:

@@ -44,7 +44,7 @@ def problem_of(error: Exception, query: QueryDefinition, folder: Path) -> QueryP
         return _cluster_problem(error, query)
     first_line = str(error).partition("\n")[0]
     if is_out_of_memory(error):
-        advice = "start the SQL service with a larger --memory; the query then continues where it has stopped"
+        advice = "start the SQL service with a larger --memory; the query then continues where it stopped"
         return QueryProblem(f"the query needs more memory than its limit: {first_line}", advice, is_final=True)
     if isinstance(error, OSError | duckdb.IOException | duckdb.FatalException | duckdb.TransactionException):
         advice = (
@@ -99,7 +99,7 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
         )
     if isinstance(error, ProducerFenced):
         return QueryProblem(error.message, "the elected SQL service instance continues from the query's last commit")
-    return QueryProblem(message, error.hint or f"run `logctl cluster health`; {_RETRIED}")
+    return QueryProblem(message, error.hint or f"check the brokers with `logctl cluster health`; {_RETRIED}")
 
 
 def _topic_right(message: str, query: QueryDefinition) -> str:

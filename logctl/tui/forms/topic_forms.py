@@ -136,7 +136,7 @@ class CreateTopicForm(HandMadeForm):
         elif replicas and int(replicas) == 1 < brokers:
             warnings.append([("with one replica, a partition is offline while its broker is down", WARNING)])
         elif replicas and min_isr.isdecimal() and 1 < int(replicas) <= int(min_isr):
-            warnings.append([(f"min.insync.replicas is {min_isr}: writes stop while one broker is down", WARNING)])
+            warnings.append([(f"min.insync.replicas={min_isr}: acks=all writes stop if a broker is down", WARNING)])
         return [[(", ".join(parts) or "the topic uses the brokers' defaults", GOOD)], *warnings]
 
 

@@ -127,7 +127,11 @@ class Overview(ResourceView):
                 counts_hidden=True
             ),
             table(
-                "Busiest topics", PRODUCE_RATE, self._topic_columns, self._topics, "no topics; press 2, then n, to add"
+                "Busiest topics",
+                PRODUCE_RATE,
+                self._topic_columns,
+                self._topics,
+                "no topics; press 2, then n, to add one",
             ),
             table("Groups furthest behind", LAG, self._group_columns, self._groups, "no consumer groups"),
             table("Recent changes", CHANGES, _change_columns, self._changes, "no changes made from this machine"),

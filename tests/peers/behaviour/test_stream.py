@@ -88,7 +88,7 @@ def test_doubtful_topics_stop_a_reset_until_they_are_selected_or_kept(logctl, ap
     create_internal(logctl, f"{app}-word-counts-changelog")
     logctl("topic", "create", f"{app}-audit-changelog")
     assert logctl("stream", "describe", app).out.count("changelog?") == 2
-    assert "may not be internal topics" in logctl("stream", "reset", app, "-y", code=1).err
+    assert "might not be internal topics" in logctl("stream", "reset", app, "-y", code=1).err
     assert offsets(logctl, app) == [3]
     logctl("stream", "reset", app, "--internal-topic", f"{app}-*", "--keep-topic", f"{app}-audit-changelog", "-y")
     assert suffixes(logctl, app) == {"in", "out", "audit-changelog"}

@@ -106,7 +106,7 @@ def test_an_open_transaction_is_listed_described_and_terminated(
         kept = logctl("txn", "abort", topic, "-p", "1", "--start-offset", "0", "-y", code=1)
         assert f"is not hanging: the coordinator reports that transactional id {name} is in state Ongoing" in kept.err
         assert logctl("txn", "find-hanging", topic, "--older-than", "1ms", "-o", "name").out == ""
-        assert "no terminal in which to ask for this secret" in logctl("txn", "terminate", name, code=5).err
+        assert "no terminal for the prompt" in logctl("txn", "terminate", name, code=5).err
         logctl("txn", "terminate", name, "-y")
     assert f"{name} has no open transaction: its state is Empty" in logctl("txn", "terminate", name, "-y").err
     after = logctl("txn", "describe", name, "-o", "json").json["transactions"][0]
@@ -312,7 +312,7 @@ def test_a_transaction_that_hangs_is_found_and_aborted(
     dry = logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), "--dry-run")
     assert "424242, epoch 0" in dry.out
     assert (
-        "no terminal in which to ask for this secret"
+        "no terminal for the prompt"
         in logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), code=5).err
     )
     logctl("txn", "abort", topic, "-p", "0", "--start-offset", str(began), "-y")
