@@ -251,7 +251,7 @@ def test_the_columns_of_a_protobuf_id_are_those_of_the_message_in_use(client, sc
     payload = ProtobufSerializer(second, client)(second(next={"n": -1}), SerializationContext(topic, "value"))
     documents, errors = schemas.to_json(BinaryColumn.from_list([payload, payload + b"\x18\x01"]))
     assert documents.to_list() == [b'{"next":{"next":null,"n":-1},"n":0}', None]
-    assert errors == {1: "the record data has fields that the Protobuf message B does not define"}
+    assert errors == {1: "the record's key or value has fields that the Protobuf message B does not define"}
     assert [column[:2] for column in schemas.columns_of_id(int.from_bytes(payload[1:5]))] == [
         ("next", "JSON"),
         ("n", "BIGINT"),

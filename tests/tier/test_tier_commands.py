@@ -107,7 +107,7 @@ def test_a_store_that_is_away_is_an_error_of_status_and_of_readers(logctl, bucke
         write_values(logctl.address, "away", numbered(40, 40))
         wait_until(lambda: logctl.tier("away")["state"] == "failing", "the upload to fail")
         assert logctl.tier("away")["backlog_bytes"] > 0
-        assert "the upload task of away:0 fails since" in logctl.text("tier status away", code=1)
+        assert "storage upload task of away:0 fails since" in logctl.text("tier status away", code=1)
         failed = logctl("record consume away --idle 10ms --timeout 1s", code=1)
     assert "offset 0: KAFKA_STORAGE_ERROR" in failed.err
     assert "logctl tier status away" in failed.err

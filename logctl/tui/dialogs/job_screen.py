@@ -169,7 +169,7 @@ class JobScreen(PanelScreen):
         if self._problem_text:
             return [[(self._problem_text, ALERT)]]
         asks_name = self._shown_state is JobState.READY and self._name_to_type
-        return [[(f"type {self._name_to_type} to confirm", f"{WARNING} {STRONG}")]] if asks_name else []
+        return [[(f"type {self._name_to_type} to go ahead", f"{WARNING} {STRONG}")]] if asks_name else []
 
     def _show_answer(self) -> int:
         answer, is_password = self._answer, self.job.state is JobState.ASKING
