@@ -39,7 +39,7 @@ def observe_command(
     every: Annotated[
         str,
         typer.Option(
-            "--every", metavar="DURATION", help="Minimum interval between reads of the cluster for the recording."
+            "--every", metavar="DURATION", help="Minimum interval between the recorded reads of the cluster's state."
         ),
     ] = "5s",
     length: Annotated[

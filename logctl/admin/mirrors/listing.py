@@ -55,7 +55,7 @@ class ListedMirrorTopic(TypedDict):
     source_offset: Annotated[int | None, "the next source offset to copy; null in the row of a whole topic"]
     source_end: Annotated[int | None, "the source partition's end offset; null in the row of a whole topic"]
     target_offset: Annotated[
-        int | None, "the target offset after the last copied record; null in the row of a whole topic"
+        int | None, "the offset on the target cluster after the last copied record; null in the row of a whole topic"
     ]
     lag: Annotated[
         int | None, "number of source offsets not yet copied, transaction markers and aborted records included"

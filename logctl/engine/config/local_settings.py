@@ -30,7 +30,7 @@ def check_count(count: int) -> None:
     if not 1 <= count <= MOST:
         raise UsageError(
             f"--nodes {count}: the bundled engine runs 1 to {MOST} nodes",
-            f"set --nodes to a number from 1 to {MOST}, or add --engine apache",
+            f"set --nodes to a number from 1 to {MOST}, or use --engine apache for more nodes",
         )
 
 
