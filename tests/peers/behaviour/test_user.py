@@ -112,7 +112,7 @@ def test_the_password_is_in_no_output_plan_or_journal(logctl: Logctl, fresh: Fre
         (("create", "a", "--password", CANARY), "a literal password is not accepted"),
         (("create", "a", "--password", "env:NOT_SET_AT_ALL"), "NOT_SET_AT_ALL is not set"),
         (("create", "a", "--password", "file:/nowhere"), "/nowhere cannot be read"),
-        (("create", "a"), "there is no terminal in which to ask for this secret"),
+        (("create", "a"), "there is no terminal for the prompt"),
         (("create", "a", "--password", "-"), "the password is empty"),
         (("create", "a", "--password", "-", "--iterations", "100"), "Kafka accepts 4096 to 16384"),
         (("create", "a", "--password", "-", "--mechanism", "plain"), "'PLAIN' is not a SCRAM mechanism"),
