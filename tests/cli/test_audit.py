@@ -403,9 +403,11 @@ def at_a_terminal(shell: Shell, answer: str, prompt: str, *arguments: str) -> tu
                 os.write(ours, answer.encode())
                 answer = ""
     except OSError:
-        pass
-    os.close(ours)
-    return said, process.wait(20)
+        return said, process.wait(20)
+    finally:
+        os.close(ours)
+        process.kill()
+        process.wait()
 
 
 def _take_the_terminal() -> None:

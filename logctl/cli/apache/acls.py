@@ -19,6 +19,7 @@ from logctl.admin.access.acl_rules import (
 from logctl.cli.apache.failures import ScriptFailure, java_class, log_failure, sentence
 from logctl.cli.apache.options import GivenOptions, Misused
 from logctl.cli.apache.session import carry_out, connected
+from logctl.cli.shell.prompts import ask_line
 from logctl.errors import LogctlError
 
 if TYPE_CHECKING:
@@ -240,7 +241,7 @@ def _confirmed(rules: Sequence[Rule]) -> bool:
         print(f"Are you sure you want to remove ACLs: \n \t{entries} \n from resource filter `{resource}`? (y/n)")
     if not sys.stdin.isatty():
         raise ScriptFailure("--remove needs confirmation, and there is no terminal: add --force")
-    return sys.stdin.readline().strip().lower() in ("y", "yes")
+    return ask_line("").lower() in ("y", "yes")
 
 
 # -- as Java prints them -----------------------------------------------------------------------------------------------

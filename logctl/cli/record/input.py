@@ -16,6 +16,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from logctl.cli.shell.output import warn
+from logctl.cli.shell.signals import SIGNAL_CHECK_S
 from logctl.errors import UsageError
 from logctl.files.lines import Documents, Payloads
 from logctl.files.sizes import ARTIFACT_MAX_BYTES, check_size
@@ -67,7 +68,10 @@ class Interrupts:
         while waiting."""
         self._may_raise = True
         try:
-            return b"" if self.pending else os.read(descriptor, _CHUNK_BYTES)
+            while not self.pending:  # a signal just before a blocking read would not interrupt the read
+                if select.select([descriptor], [], [], SIGNAL_CHECK_S)[0]:
+                    return os.read(descriptor, _CHUNK_BYTES)
+            return b""
         except KeyboardInterrupt:
             return b""
         finally:

@@ -12,6 +12,7 @@ from logctl.admin.contexts.session import Session
 from logctl.admin.listings.text import neutral
 from logctl.admin.runner import Answer, ChangeRun, facts, refuse, ruling
 from logctl.cli.shell.output import note
+from logctl.cli.shell.prompts import ask_line
 from logctl.errors import Declined, UsageError
 
 _STEPS_SHOWN = 20
@@ -50,7 +51,7 @@ def approved(question: str, on: str) -> bool:
             f"approval is required, but there is no terminal: {question}",
             "add --approve, or run the command in a terminal to answer the approval prompt",
         )
-    return _answer(f"{neutral(question)} [y/N]{_on(on)} ").lower() in ("y", "yes")
+    return ask_line(f"{neutral(question)} [y/N]{_on(on)} ").lower() in ("y", "yes")
 
 
 def check_allowed(session: Session, action: str, what: str) -> None:
@@ -93,24 +94,18 @@ def agreed(question: str) -> bool:
     """Whether the operator answers the question with a yes. Raises UsageError without a terminal."""
     if not can_ask():
         raise UsageError(f"{question}: there is no terminal for the confirmation")
-    return _answer(f"{question}? [y/N] ").lower() in ("y", "yes")
+    return ask_line(f"{question}? [y/N] ").lower() in ("y", "yes")
 
 
 def _ask(where: str) -> None:
-    if _answer(f"Go ahead{_on(where)}? [y/N] ").lower() not in ("y", "yes"):
+    if ask_line(f"Go ahead{_on(where)}? [y/N] ").lower() not in ("y", "yes"):
         raise Declined("the change was not confirmed; nothing was changed")
 
 
 def _ask_name(name: str, where: str) -> None:
-    if _answer(f"Type {neutral(name)} to go ahead{_on(where)}: ") != name:
+    if ask_line(f"Type {neutral(name)} to go ahead{_on(where)}: ") != name:
         raise Declined(f"the typed name does not match {neutral(name)}; nothing was changed")
 
 
 def _on(where: str) -> str:
     return f" on {where}" if where else ""
-
-
-def _answer(prompt: str) -> str:
-    sys.stderr.write(prompt)
-    sys.stderr.flush()
-    return sys.stdin.readline().strip()

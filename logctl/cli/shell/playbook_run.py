@@ -28,7 +28,7 @@ from logctl.admin.remote.events import RemoteOutput
 from logctl.cli.shell import output
 from logctl.cli.shell.output import Format
 from logctl.cli.shell.progress import Pulse
-from logctl.cli.shell.prompts import ask_unseen
+from logctl.cli.shell.prompts import ask_line, ask_unseen
 from logctl.cli.shell.signals import termination_as_interrupt
 from logctl.errors import LogctlError
 
@@ -166,6 +166,4 @@ def asked(parameter: PlaybookParameter) -> str | None:
     prompt = f"{neutral(parameter.name)} ({neutral(parameter.description.strip())})"
     if parameter.type == SECRET:
         return ask_unseen(prompt) or None
-    sys.stderr.write(f"{prompt}: ")
-    sys.stderr.flush()
-    return sys.stdin.readline().strip() or None
+    return ask_line(f"{prompt}: ") or None

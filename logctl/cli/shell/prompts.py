@@ -1,4 +1,4 @@
-"""Prompts for passwords, without echo."""
+"""Prompts at the terminal: for a line of text, and for passwords without echo."""
 
 from __future__ import annotations
 
@@ -6,7 +6,16 @@ import os
 import sys
 from functools import cache
 
+from logctl.cli.shell.signals import interruptible_reads
 from logctl.errors import UsageError
+
+
+def ask_line(prompt: str) -> str:
+    """Write the prompt to stderr, and return the next line of stdin without the blanks around it."""
+    with interruptible_reads():
+        sys.stderr.write(prompt)
+        sys.stderr.flush()
+        return sys.stdin.readline().strip()
 
 
 @cache
@@ -17,7 +26,8 @@ def ask_unseen(purpose: str) -> str:
         raise UsageError(f"{purpose}: there is no terminal in which to ask for this secret")
     import getpass
 
-    return getpass.getpass(f"{purpose} (not shown): ")
+    with interruptible_reads():
+        return getpass.getpass(f"{purpose} (not shown): ")
 
 
 def choose_unseen(purpose: str) -> str:
@@ -30,9 +40,10 @@ def choose_unseen(purpose: str) -> str:
     from getpass import getpass
 
     try:
-        first = getpass(f"{purpose}: ", sys.stderr)
-        if getpass(f"{purpose} again: ", sys.stderr) != first:
-            raise UsageError("the passwords do not match; nothing was changed")
+        with interruptible_reads():
+            first = getpass(f"{purpose}: ", sys.stderr)
+            if getpass(f"{purpose} again: ", sys.stderr) != first:
+                raise UsageError("the passwords do not match; nothing was changed")
     except EOFError:
         raise UsageError(f"the {purpose} was not given; nothing was changed") from None
     return first

@@ -1,4 +1,4 @@
-"""Lets a change clean up when its process receives a termination signal."""
+"""Turns signals into KeyboardInterrupt: termination signals during a change, and Ctrl-C during a blocking read."""
 
 from __future__ import annotations
 
@@ -6,6 +6,9 @@ import signal
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Final
+
+SIGNAL_CHECK_S: Final = 0.2
 
 
 @contextmanager
@@ -32,3 +35,21 @@ def termination_as_interrupt() -> Iterator[None]:
             signal.signal(number, signal.SIG_DFL)
         if received:
             signal.raise_signal(received[0])
+
+
+@contextmanager
+def interruptible_reads() -> Iterator[None]:
+    """A timer interrupts blocking reads in the block, so that Python runs the pending signal handlers and reads again.
+
+    Otherwise a signal that arrives just before the read begins has no effect until there is input.
+    """
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    handler = signal.signal(signal.SIGALRM, lambda number, frame: None)
+    timer = signal.setitimer(signal.ITIMER_REAL, SIGNAL_CHECK_S, SIGNAL_CHECK_S)
+    try:
+        yield
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, *timer)
+        signal.signal(signal.SIGALRM, handler)
