@@ -9,6 +9,7 @@ import socket
 import subprocess
 import sys
 import threading
+from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -17,7 +18,7 @@ from support.command_runner import run_command
 from support.dashboard import dashboard
 from support.waiting import wait_until
 
-from logctl.cli.local.demo import demo_cluster, user_folders
+from logctl.cli.local.demo import DemoCluster, demo_cluster, user_folders
 from logctl.cli.local.demo_features import DemoFeatures
 from logctl.errors import OperationFailed
 from logctl.local import local_nodes
@@ -38,7 +39,7 @@ import json, sys
 from logctl.cli.local.demo import demo_cluster
 with demo_cluster() as cluster:
     cluster.add_features()
-    cluster.complete.wait()
+    cluster.wait_for_features()
     print(json.dumps([str(cluster.folder), cluster.addresses, cluster.notices]), flush=True)
     sys.stdin.read()
 """
@@ -114,11 +115,20 @@ def test_a_wrong_incident_is_refused(words, hint):
     assert (done.code, hint in done.err) == (2, True)
 
 
-def test_every_view_without_a_jvm_gets_rows_and_a_kill_leaves_no_process(tmp_path: Path):
+@contextmanager
+def demo_program(text, folder):
     with subprocess.Popen(
-        [sys.executable, "-c", WHOLE_DEMO], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-        env={**os.environ, "TMPDIR": str(tmp_path)},
+        [sys.executable, "-c", text], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+        env={**os.environ, "TMPDIR": str(folder)},
     ) as process:  # fmt: skip
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def test_every_view_without_a_jvm_gets_rows_and_a_kill_leaves_no_process(tmp_path: Path):
+    with demo_program(WHOLE_DEMO, tmp_path) as process:
         folder, addresses, notices = json.loads(process.stdout.readline())
         assert {view for view, reason in notices.items() if reason} == {"connectors", "streams"}, notices
         env = {**os.environ, **user_folders(Path(folder))}
@@ -148,25 +158,22 @@ def test_a_part_whose_package_is_missing_names_the_package_and_the_others_start(
 
 @pytest.mark.parametrize("end", ["kill", "close"])
 def test_nothing_is_left_behind(end, tmp_path: Path):
-    process = subprocess.Popen(
-        [sys.executable, "-c", PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-        env={**os.environ, "TMPDIR": str(tmp_path)},
-    )  # fmt: skip
-    assert process.stdout is not None
-    folder = Path(process.stdout.readline().strip())
-    assert folder.parent == tmp_path
-    assert folder.exists()
-    if end == "kill":
-        process.kill()
-    process.communicate(timeout=60)
+    with demo_program(PROGRAM, tmp_path) as process:
+        folder = Path(process.stdout.readline().strip())
+        assert folder.parent == tmp_path
+        assert folder.exists()
+        if end == "kill":
+            process.kill()
+        process.communicate(timeout=60)
     wait_until(lambda: not folder.exists(), "the folder to be removed")
 
 
-def test_a_demo_that_does_not_start_reports_the_reason(monkeypatch):
+@pytest.mark.parametrize("wait", [DemoCluster.wait, DemoCluster.wait_for_features])
+def test_a_demo_that_does_not_start_reports_the_reason(wait, monkeypatch):
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         port = taken.getsockname()[1]
         monkeypatch.setattr("logctl.engine.network.port_owner.distinct_ports", lambda: lambda wanted: port)
         with demo_cluster() as cluster, pytest.raises(OperationFailed, match=f"the demo did not start: .*{port}"):
-            cluster.wait()
+            wait(cluster)

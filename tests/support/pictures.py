@@ -58,8 +58,7 @@ def _save(dash: Dashboard, name: str, complete: str) -> None:
 def main() -> None:
     with demo_cluster() as demo:
         demo.add_features()
-        demo.wait()
-        demo.complete.wait()
+        demo.wait_for_features()
         target = ClusterTarget(demo.addresses)
         cluster = ShownCluster(target, approach(target), name="demo")
         app = DashboardApp(cluster, lambda deliver: Collector(cluster.connect, deliver))

@@ -55,8 +55,7 @@ class DemoCluster:
         ports = [str(choose(0)) for _ in range(NODES)]
         self.addresses = ",".join(f"127.0.0.1:{port}" for port in ports)
         self.notices = {view: text.format(address=f"127.0.0.1:{ports[0]}") for view, text in _NEEDS_JVM.items()}
-        self.complete = threading.Event()
-        self._ready = threading.Event()
+        self._ready, self._complete = threading.Event(), threading.Event()
         self._failure = ""
         command = [sys.executable, "-P", "-m", "logctl.cli.local.demo_cluster", str(self.folder), *ports]
         with open(self.folder / "demo.log", "wb") as log:
@@ -78,13 +77,18 @@ class DemoCluster:
         if self._failure:
             raise OperationFailed(self._failure)
 
+    def wait_for_features(self) -> None:
+        """Until `add_features` has tried each part. Raises OperationFailed when the demo's process ends before."""
+        self._complete.wait()
+        self.wait()
+
     def stage(self, name: str) -> None:
         """Stage an incident as soon as the cluster runs; returns at once. Raises UsageError for an unknown name."""
         check_incident(name)
         self._request(name)
 
     def add_features(self) -> None:
-        """Add the services and the other parts of `demo_features`, and then set `complete`; returns at once."""
+        """Add the services and the other parts of `demo_features`; returns at once."""
         self._request(FEATURES)
 
     def _request(self, name: str) -> None:
@@ -114,7 +118,7 @@ class DemoCluster:
                 if line.strip() == READY:
                     self._ready.set()
                 elif line.strip() == COMPLETE:
-                    self.complete.set()
+                    self._complete.set()
                 elif kind == VIEW:
                     view, _, reason = rest.partition(" ")
                     self.notices[view] = reason
@@ -123,7 +127,10 @@ class DemoCluster:
                     self.on_progress(self.sentence)
         if not self._ready.is_set():
             self._failure = f"the demo did not start: {self.sentence}"
-            self._ready.set()
+        elif not self._complete.is_set():
+            self._failure = "the demo's process ended before it had added its services"
+        self._ready.set()
+        self._complete.set()
 
 
 def check_incident(name: str) -> None:

@@ -65,6 +65,9 @@ def main(folder: Path, ports: Sequence[int]) -> None:
     except LogctlError as error:
         report(error.message)
         raise
+    except Exception as error:  # the traceback goes to a log in the folder, which is removed
+        report(f"{type(error).__name__}: {error}")
+        raise
     finally:
         stopped.set()
         stop_nodes(folder)
