@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import socket
+import sys
 from pathlib import Path
 
 import pytest
@@ -20,10 +21,17 @@ def settings(folder: Path, layout: local_cluster.ClusterLayout, node_id: int) ->
 
 
 def test_no_port_of_a_new_folder_is_given_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    drawn = iter([35597, 45597, 45597, 35855, 40000])  # the second is 10,000 above the first, as a quorum's port is
+    drawn = iter([35597, 45597, 45597, 35855, 35597, 40000, 40001, 40002])
     monkeypatch.setattr(port_owner, "free_port", lambda wanted: wanted or next(drawn))
     members = new_layout(tmp_path, 3, 0, "cluster").members
-    assert [(one.port, one.inner_port) for one in members] == [(35597, 40000), (45597, 55597), (35855, 45855)]
+    assert [(one.port, one.inner_port) for one in members] == [(35597, 40000), (45597, 40001), (35855, 40002)]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="relies on how Linux picks ports")
+def test_a_chosen_port_is_not_chosen_again_before_its_node_listens() -> None:
+    ports = [port_owner.free_port(0) for _ in range(500)]  # without a reservation, 10 to 20 repeat
+    assert len(set(ports)) == len(ports)
+    port_owner.refuse_taken(ports[0])
 
 
 def test_the_first_voters_of_a_new_folder_are_named_once(tmp_path: Path) -> None:

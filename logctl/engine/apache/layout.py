@@ -255,18 +255,20 @@ def decide(
 def _new_members(options: ApacheOptions, has_first_node: bool, free_port: FreePort) -> tuple[ApacheMember, ...]:
     count = options.nodes or 1
     ports = _client_ports(options.port, count, free_port)
+
+    def quorum_port(client_port: int) -> int:
+        return free_port(0) if options.port == 0 else _quorum_port(client_port, free_port)
+
     if has_first_node:  # it has the only vote; the others join it as brokers
-        return (ApacheMember(1, ports[0], _quorum_port(ports[0], free_port)), *_more_brokers(2, ports[1:]))
+        return (ApacheMember(1, ports[0], quorum_port(ports[0])), *_more_brokers(2, ports[1:]))
     if options.controllers == "separate":
         voters = VOTERS_MAX if count >= VOTERS_MAX else 1
         alone = (
-            ApacheMember(FIRST_CONTROLLER + index, 0, _quorum_port(ports[0] + index, free_port), ("controller",))
+            ApacheMember(FIRST_CONTROLLER + index, 0, quorum_port(ports[0] + index), ("controller",))
             for index in range(voters)
         )
         return (*_more_brokers(1, ports), *alone)
-    both = (
-        ApacheMember(index + 1, port, _quorum_port(port, free_port)) for index, port in enumerate(ports[:VOTERS_MAX])
-    )
+    both = (ApacheMember(index + 1, port, quorum_port(port)) for index, port in enumerate(ports[:VOTERS_MAX]))
     return (*both, *_more_brokers(VOTERS_MAX + 1, ports[VOTERS_MAX:]))
 
 

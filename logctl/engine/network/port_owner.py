@@ -6,16 +6,22 @@ import os
 import re
 import socket
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from logctl.errors import OperationFailed, UsageError
 
 _LISTEN: Final = "0A"
+_RESERVE_TIMEOUT_S: Final = 1.0
 
 
 def free_port(wanted: int) -> int:
-    """The port on loopback if nothing listens there (0: any), else another one that is free."""
+    """The port on loopback if nothing listens there (0: any), else another one that is free.
+
+    A port that the kernel picks is reserved for about a minute, so that another program does not get the same port
+    before the node listens.
+    """
     for port in (wanted, 0):
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -23,10 +29,21 @@ def free_port(wanted: int) -> int:
                 probe.bind(("127.0.0.1", port))
             except OSError:
                 continue
+            if port == 0:
+                _reserve(probe)
             return int(probe.getsockname()[1])
     raise OperationFailed(
         "there is no free port on 127.0.0.1", "to free a port, stop a program that listens on 127.0.0.1"
     )
+
+
+def _reserve(bound: socket.socket) -> None:
+    """Leave the port in TIME_WAIT: the kernel does not pick such a port, but a listener with SO_REUSEADDR can bind."""
+    bound.settimeout(_RESERVE_TIMEOUT_S)
+    with suppress(OSError):
+        bound.listen()
+        with socket.create_connection(bound.getsockname(), _RESERVE_TIMEOUT_S):
+            bound.accept()[0].close()  # the side that closes first enters TIME_WAIT
 
 
 def distinct_ports(planned: Iterable[int] = ()) -> Callable[[int], int]:
