@@ -42,7 +42,7 @@ def _deletions(cluster: Cluster, topics: list[str]) -> tuple[str, ...]:
     lines = [f"topic {name} {sizes[name]}; {readers.get(name, without_readers)}" for name in topics[:_TOPICS_SHOWN]]
     if rest := topics[_TOPICS_SHOWN:]:
         read_count = sum(name in readers for name in rest)
-        lines.append(f"and {counted(len(rest), 'more topic')}, {read_count:,} of them read by consumer groups")
+        lines.append(f"and {counted(len(rest), 'more affected topic')}, {read_count:,} of them read by consumer groups")
     return tuple(lines)
 
 

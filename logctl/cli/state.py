@@ -142,7 +142,7 @@ def _scope(kinds: list[str] | None, *patterns: list[str] | None) -> tuple[OwnerS
         if given[kind] and kind not in chosen:
             raise UsageError(
                 f"a pattern selects {kind} to export, but --kind does not include {kind}",
-                f"add --kind {kind}, or leave out the pattern for {kind}",
+                f"add --kind {kind}, or leave out the pattern that selects {kind} to export",
             )
     scopes: dict[str, Any] = {kind: tuple(given[kind] or ("*",)) for kind in chosen or KINDS}
     if "acls" in scopes:

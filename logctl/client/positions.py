@@ -81,8 +81,8 @@ def parse_position(text: str) -> Position:
     except _NotATime:
         raise UsageError(
             f"{text!r} is not a position in a partition",
-            "write beginning, end, an offset, -N for the last N records, or a time like 2026-01-31T12:00:00Z or "
-            "'10m ago'",
+            "for a position in a partition, write beginning, end, an offset, -N for the last N records, or a time "
+            "like 2026-01-31T12:00:00Z or '10m ago'",
         ) from None
 
 

@@ -109,7 +109,9 @@ class Metadata(NamedTuple):
 
 
 def _refuse_to_ask(purpose: str) -> str:
-    raise UsageError(f"{purpose}: this command cannot prompt for a secret", "give the secret as env:NAME or file:PATH")
+    raise UsageError(
+        f"{purpose}: this command cannot prompt for a secret", "give the secret's source as env:NAME or file:PATH"
+    )
 
 
 def _only_reads(request: Message) -> bool:

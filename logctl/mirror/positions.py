@@ -50,7 +50,7 @@ def decode_position(topic: str, key: bytes, value: bytes) -> StoredPosition:
         _, *fields, generation, floor, size = _FIXED.unpack_from(value)
         levels, encoded = value[_FIXED.size : _FIXED.size + size], value[_FIXED.size + size :]
         if len(levels) != size:
-            raise ValueError("the record is too short")
+            raise ValueError("the mirror's position record is too short")
         runs = decode_runs(encoded)
         source, target, length = runs[-1] if runs else (0, 0, 0)
         tail = RunTail(encoded, len(runs), source + length, target + length)

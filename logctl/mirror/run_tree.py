@@ -224,9 +224,9 @@ def decode_varints(encoded: bytes) -> list[int]:
             number |= (byte & 0x7F) << shift
             shift += 7
         else:
-            raise ValueError("the stored offsets are malformed (a varint exceeds 64 bits)")
+            raise ValueError("the mirror's stored offsets are malformed (a varint exceeds 64 bits)")
     if shift:
-        raise ValueError("the stored offsets are truncated")
+        raise ValueError("the mirror's stored offsets are malformed (the last varint is incomplete)")
     return numbers
 
 

@@ -274,7 +274,7 @@ class _Connection:
                 if deadline.left_s <= 0:
                     raise TimeoutError
             if response.length and len(body) <= _SERVICE_RESPONSE_BYTES_MAX:
-                raise ConnectionResetError("the response was cut short")
+                raise ConnectionResetError("the HTTP response was cut short")
             return response.status, response.reason, bytes(body)
 
 
@@ -306,7 +306,9 @@ def provider_location(url: str, setting: str, ca_file: str = "") -> JsonEndpoint
         return urllib.request.url2pathname(parts.path)
     is_private = parts.scheme == "https" or (parts.scheme == "http" and parts.hostname in _LOOPBACK)
     if not is_private or not parts.hostname or parts.username is not None:
-        raise UsageError(f"{setting} must be https://HOST/PATH or file:PATH", "an http:// URL must point to localhost")
+        raise UsageError(
+            f"{setting} must be https://HOST/PATH or file:PATH", f"an http:// URL in {setting} must point to localhost"
+        )
     return JsonEndpoint(url, ca_file)
 
 

@@ -226,7 +226,9 @@ def _content(store: Store) -> bytes:
     if store.text is not None:
         data = store.text.reveal().encode()
         if not _is_pem(data):
-            raise UsageError(f"{store.name} is not in PEM form", "give PEM text, which begins with -----BEGIN")
+            raise UsageError(
+                f"the value of {store.name} is not in PEM form", f"set {store.name} to PEM text (-----BEGIN ...)"
+            )
         return data
     assert store.path is not None
     try:

@@ -126,7 +126,7 @@ class _ServiceMonitor:
         yield Family("logctl_service_ready", "gauge", "1 while the service's /ready returns HTTP 200.").add(
             not self.obstacle()
         )
-        yield Family("logctl_service_problem", "gauge", "1 while the service reports a problem.").add(
+        yield Family("logctl_service_problem", "gauge", "1 while the logctl service reports a problem.").add(
             described.problem is not None
         )
         yield Family("logctl_service_cluster_reachable", "gauge", "1 while the service reaches its Kafka cluster.").add(
@@ -146,7 +146,7 @@ class _ServiceMonitor:
         except LogctlError as error:
             self._fetch_errors += 1
             if not self._has_fetch_failed and not self._service.stopping.is_set():
-                self._service.log("metrics", f"The service cannot fetch some of its metrics: {error.message}")
+                self._service.log("metrics", f"The logctl service cannot fetch some of its metrics: {error.message}")
             self._has_fetch_failed = True
         else:
             self._has_fetch_failed = False

@@ -159,7 +159,7 @@ class Service:
             if (text, advice) != (self._description.problem, self._description.advice):
                 self.log(
                     "problem",
-                    f"Problem: {text}; {advice}" if problem else "The service's last reported problem has ended",
+                    f"Problem: {text}; {advice}" if problem else "This service's last reported problem is resolved",
                 )
                 with suppress(OSError):  # a full disk must not end the service
                     self._describe(problem=text, advice=advice)

@@ -200,7 +200,7 @@ def _document(value: bytes) -> Any:
     try:
         document = json.loads(value)
     except ValueError:
-        raise ValueError("the record is not JSON") from None
+        raise ValueError("the SQL definition record is not JSON") from None
     if (version := _field(document, "version", int)) != RECORD_VERSION:
         raise ValueError(f"the record has format version {version}, but this logctl reads version {RECORD_VERSION}")
     return document
@@ -208,15 +208,15 @@ def _document(value: bytes) -> Any:
 
 def _check_name(in_value: str, in_key: str) -> None:
     if in_value != in_key:
-        raise ValueError(f"the record's value defines {in_value}, but its key names {in_key}")
+        raise ValueError(f"the record's value defines SQL object {in_value}, but its key names {in_key}")
 
 
 def _field(document: Any, name: str, kind: type[_Value]) -> _Value:
     if not isinstance(document, dict):
-        raise ValueError(f"expected a JSON object with the field {name!r}")
+        raise ValueError(f"the stored SQL definition lacks a JSON object with the field {name!r}")
     value = document[name]
     if type(value) is not kind:
-        raise ValueError(f"the field {name!r} has the wrong type")
+        raise ValueError(f"the SQL definition's field {name!r} has the wrong type")
     return value
 
 

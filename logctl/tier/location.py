@@ -62,7 +62,8 @@ def open_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
 def url_of(text: str) -> str:
     """The URL for a command's argument, which may also be the path of a folder. Raises UsageError."""
     if not text.strip():
-        raise UsageError("the remote store's URL is empty", "write s3://BUCKET/PREFIX, or the path of a folder")
+        hint = "give the remote store as s3://BUCKET/PREFIX, or as the path of a folder"
+        raise UsageError("the remote store's URL is empty", hint)
     if ":" in text.partition("/")[0]:
         return parse_url(text.strip()).text
     return parse_url(Path(os.path.abspath(os.path.expanduser(text))).as_uri()).text

@@ -141,7 +141,7 @@ INVALID_REPLICATION_FACTOR = _final(
     38, "INVALID_REPLICATION_FACTOR", "The replication factor is not positive or exceeds the number of brokers"
 )
 INVALID_REPLICA_ASSIGNMENT = _final(39, "INVALID_REPLICA_ASSIGNMENT", "The replica assignment is invalid")
-INVALID_CONFIG = _final(40, "INVALID_CONFIG", "A setting has a value that is not allowed, or the setting is not known")
+INVALID_CONFIG = _final(40, "INVALID_CONFIG", "A setting in the request is unknown, or its value is not allowed")
 NOT_CONTROLLER = _retry(41, "NOT_CONTROLLER", "The node is not the active controller")
 INVALID_REQUEST = _final(42, "INVALID_REQUEST", "The request is inconsistent or incomplete")
 UNSUPPORTED_FOR_MESSAGE_FORMAT = _final(
@@ -260,7 +260,7 @@ THROTTLING_QUOTA_EXCEEDED = _retry(
 PRODUCER_FENCED = _final(
     90, "PRODUCER_FENCED", "Another producer with the same transactional id has replaced this producer"
 )
-RESOURCE_NOT_FOUND = _final(91, "RESOURCE_NOT_FOUND", "The requested resource does not exist")
+RESOURCE_NOT_FOUND = _final(91, "RESOURCE_NOT_FOUND", "The resource named in the request does not exist")
 DUPLICATE_RESOURCE = _final(92, "DUPLICATE_RESOURCE", "The request names the same resource twice")
 UNACCEPTABLE_CREDENTIAL = _final(93, "UNACCEPTABLE_CREDENTIAL", "The new SCRAM credential is not acceptable")
 INCONSISTENT_VOTER_SET = _final(
@@ -329,7 +329,7 @@ INVALID_VOTER_KEY = _final(
 )
 DUPLICATE_VOTER = _final(126, "DUPLICATE_VOTER", "The node is already a voter of the quorum")
 VOTER_NOT_FOUND = _final(127, "VOTER_NOT_FOUND", "The node is not a voter of the quorum")
-INVALID_REGULAR_EXPRESSION = _final(128, "INVALID_REGULAR_EXPRESSION", "The regular expression is invalid")
+INVALID_REGULAR_EXPRESSION = _final(128, "INVALID_REGULAR_EXPRESSION", "The request's regular expression is invalid")
 REBOOTSTRAP_REQUIRED = _final(
     129,
     "REBOOTSTRAP_REQUIRED",

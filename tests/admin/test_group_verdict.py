@@ -35,10 +35,10 @@ def steady(
         # one look
         (window(1, (10, 10)), READ, "ok", "the group has read all records"),
         (window(1, (10, 10)), UNREAD, "ok", "the group has read all records"),
-        (window(1, (5, 10)), UNREAD, "stopped", "no member is assigned, and 5 records are unread"),
-        (window(1, (9, 10)), UNREAD, "stopped", "no member is assigned, and 1 record is unread"),
+        (window(1, (5, 10)), UNREAD, "stopped", "no member owns the partition, and 5 records are unread"),
+        (window(1, (9, 10)), UNREAD, "stopped", "no member owns the partition, and 1 record is unread"),
         (window(1, (5, 10)), READ, None, "5 records unread; a lag trend needs more than one sample"),
-        (window(1, (None, 10)), READ, None, "no offset has been committed"),
+        (window(1, (None, 10)), READ, None, "the group has no committed offset"),
         (window(1, (None, 0)), READ, "ok", "there are no records to read"),
         (window(1, (5, None)), READ, None, "the partition's end offset is unknown"),
         (
@@ -56,7 +56,12 @@ def steady(
         # what a transaction left behind is no lag
         (window(1, (9, 10)), LagFacts(True, 0, 10, lag=0), "ok", "the group has read all records"),
         # no member reads, or no offset moves
-        (window(10, (5, 10), (5, 20), (5, 30)), UNREAD, "stopped", "no member is assigned, and 25 records are unread"),
+        (
+            window(10, (5, 10), (5, 20), (5, 30)),
+            UNREAD,
+            "stopped",
+            "no member owns the partition, and 25 records are unread",
+        ),
         (
             window(10, (5, 10), (5, 20)),
             READ,
@@ -74,7 +79,7 @@ def steady(
             window(1, (1, 50), (2, 50), (3, 50), (4, 50), *[(4, 50)] * 6),
             UNREAD,
             "stopped",
-            "no member is assigned, and 46 records are unread",
+            "no member owns the partition, and 46 records are unread",
         ),
         # it had moved every second: three of those are enough
         (
@@ -175,10 +180,11 @@ def test_no_window_is_beyond_judgement(steps: list[tuple[float, int | None, int 
 def test_a_group_is_as_well_as_its_worst_partition() -> None:
     fine, slow = LagVerdict("ok", "fine", 10.0, 5.0), LagVerdict("warning", "slow", 1.0, 2.0, None)
     dead = LagVerdict("stopped", "nobody", 0.0, 1.0)
-    unknown = LagVerdict(None, "no offset has been committed")
+    unknown = LagVerdict(None, "the group has no committed offset")
     judged = judge_group([("t-0", fine), ("t-1", dead), ("t-2", dead), ("t-3", slow)], [0, 5, 6, 2])
     assert (judged.word, judged.reason, judged.commit_rate) == ("stopped", "t-1: nobody (and 1 more partition)", 11.0)
-    assert judge_group([("t-0", fine), ("t-1", unknown)], [0, None])[:2] == (None, "t-1: no offset has been committed")
+    partly_known = judge_group([("t-0", fine), ("t-1", unknown)], [0, None])
+    assert partly_known[:2] == (None, "t-1: the group has no committed offset")
     assert judge_group([("t-0", fine)], [0])[:2] == ("ok", "the group has read all records")
-    assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "the group keeps up")
-    assert judge_group([], [])[:2] == (None, "no offset has been committed")
+    assert judge_group([("t-0", fine)], [3])[:2] == ("ok", "the group keeps up with new records")
+    assert judge_group([], [])[:2] == (None, "the group has no committed offset")

@@ -79,7 +79,7 @@ def test_a_failing_task_of_a_broker(task):
 def test_a_store_that_is_away_is_one_cause_for_all_topics():
     names = [f"topic-{number}" for number in range(9)]
     [cause] = tier_causes(names=names, problems=problem("upload"), waiting_since_ms=0)
-    assert (cause["title"], cause["effects"][3:]) == ("Uploads to remote storage fail", ["5 more findings"])
+    assert (cause["title"], cause["effects"][3:]) == ("Segment uploads to remote storage fail", ["5 more findings"])
 
 
 def test_an_upload_without_an_end_is_stalled():
@@ -92,7 +92,7 @@ def test_an_upload_without_an_end_is_stalled():
 def test_a_backlog_is_a_warning_once_it_holds_local_retention_back(tiered_end, severity):
     backlog = {"backlog_bytes": 9 * GIB, "backlog_segments": 9, "tiered_end_offset": tiered_end}
     [cause] = tier_causes(waiting_since_ms=NOW_MS, **backlog)
-    assert (cause["title"], cause["severity"]) == ("Remote storage uploads lag", severity)
+    assert (cause["title"], cause["severity"]) == ("Remote storage uploads are behind", severity)
     assert tier_causes(**backlog) == []  # no upload is due, as with a copy lag
 
 

@@ -130,7 +130,7 @@ def test_failing_uploads_degrade_the_cluster_and_stop_the_playbook(logctl, addre
         write_values(address, "stuck", numbered(40))
         wait_until(lambda: "topic stuck" in health().out, "a finding")
         done = logctl("cluster", "health")
-        assert (done.code, "warning: Uploads to remote storage fail" in done.out) == (1, True)
+        assert (done.code, "warning: Segment uploads to remote storage fail" in done.out) == (1, True)
         with open_session(ClusterTarget(address), 60) as session:
             rules = read_retention(session.cluster, ["stuck"], session.deadline)["stuck"]
             assert with_uploads(session.cluster, "stuck", rules, session.deadline).disk_limit_bytes == -1

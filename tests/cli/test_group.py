@@ -169,7 +169,7 @@ def test_lag_is_what_lies_between_the_commit_and_the_end(logctl: Logctl, bootstr
     assert (done.code, done.err) == (0, "")
     headline, verdict, titles, *rows = done.out.splitlines()
     assert headline.startswith(f"group {group}, state Empty, partitions 2, total lag 2, oldest unread record ")
-    assert verdict == f"stopped: {pair}-0: no member is assigned, and 2 records are unread"
+    assert verdict == f"stopped: {pair}-0: no member owns the partition, and 2 records are unread"
     assert titles.split() == ["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "TIME-LAG", "VERDICT", "CLIENT-ID"]
     assert [row.split()[:5] for row in rows] == [[pair, "0", "1", "3", "2"], [pair, "1", "0", "0", "0"]]
     assert rows[1].split()[5:] == ["0", "ms", "ok", "-"]
@@ -218,7 +218,8 @@ def test_every_format_has_the_same_values(logctl: Logctl, bootstrap: str, pair: 
     assert row == {
         "group": group, "topic": pair, "partition": "0", "committed": "1", "start": "0", "end": "3", "log_end": "3",
         "lag": "2", "reads": "", "writes": "", "catch_up": "", "verdict": "stopped", "client_id": "",
-        "reason": "no member is assigned, and 2 records are unread", "member": "", "host": "", "leader_epoch": "",
+        "reason": "no member owns the partition, and 2 records are unread", "member": "", "host": "",
+        "leader_epoch": "",
         "type": "classic", "state": "Empty", "total_lag": "2", "members": "0", "uncommitted_lag": "2", "waits_for": "",
     }  # fmt: skip
     assert logctl("group", "lag", group, "--no-headers").out.splitlines()[2].split()[:5] == [pair, "0", "1", "3", "2"]
@@ -255,7 +256,8 @@ def test_a_group_that_does_not_exist_is_refused_with_near_names(
     both = logctl("group", verb, group, "nobody-has-this-name")
     assert both.code == 4
     assert both.out.startswith(f"group {group}, ")
-    assert "error: the command's output is incomplete\n  group nobody-has-this-name does not exist\n" in both.err
+    incomplete = "error: this logctl command's output is incomplete\n"
+    assert f"{incomplete}  group nobody-has-this-name does not exist\n" in both.err
     assert logctl("group", "list", "nobody-has-this-*").out.split() == ["NAME", "TYPE", "STATE"]
     assert logctl("group", verb, "nobody-has-this-*")[:2] == (0, "")
 

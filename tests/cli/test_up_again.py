@@ -144,7 +144,7 @@ def test_what_is_printed_as_the_next_step_works_as_it_stands(data: Path) -> None
 
 def next_steps(said: str) -> tuple[list[str], list[str]]:
     """The two command lines of the last line, without the program."""
-    found = re.search(r"next: logctl (.*); stop with `logctl (.*)`$", said, re.MULTILINE)
+    found = re.search(r"next: logctl (.*); stop the nodes with `logctl (.*)`$", said, re.MULTILINE)
     assert found, said
     return shlex.split(found[1]), shlex.split(found[2])
 

@@ -48,7 +48,11 @@ NOWHERE = "127.0.0.1:1"
         (["record", "produce", "a", "--json", "--raw"], "--json reads whole records from the input", ""),
         (["record", "produce", "a", "--key-separator", ""], "the key separator cannot be empty", ""),
         (["record", "produce", "a", "-H", "x"], "a header has the form name=value", ""),
-        (["record", "consume", "a", "--from", "soon"], "'soon' is not a position", "write beginning, end, an offset"),
+        (
+            ["record", "consume", "a", "--from", "soon"],
+            "'soon' is not a position",
+            "for a position in a partition, write beginning, end, an offset",
+        ),
         (["record", "consume", "a", "-f", "--to", "3"], "--follow cannot be combined with --to", ""),
         (
             ["record", "consume", "a", "--format", "%q"],

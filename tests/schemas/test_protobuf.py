@@ -158,7 +158,7 @@ def test_an_import_is_never_read_from_a_file_and_a_reference_never_written_outsi
         ('syntax = "proto3";\nmessage M {\n  Nope a = 1;\n}', 'line 3, column 3: "Nope" is not defined'),
         ("message M {\n  int32 a = 1;\n}", 'line 2, column 3: Expected "required"'),
         ('edition = "2023";', "line 1: Protobuf editions are not supported"),
-        ("\n/* open", "line 2: a comment is not closed"),
+        ("\n/* open", "line 2: a Protobuf comment is not closed"),
         ('option a = "\\q";', "line 1: a string is not closed or has an invalid escape"),
         ("message É {}", "line 1: unexpected character"),
         (
@@ -196,7 +196,7 @@ def test_an_invalid_descriptor_is_refused_with_the_name():
     with pytest.raises(InvalidSchema, match="Missing"):
         parse("PROTOBUF", encoded(file))
     file.dependency.append("other.proto")
-    with pytest.raises(InvalidSchema, match=r'in the file descriptor: the import "other\.proto" is not among'):
+    with pytest.raises(InvalidSchema, match=r'in the Protobuf descriptor: the import "other\.proto" is not among'):
         parse("PROTOBUF", encoded(file))
 
 

@@ -71,7 +71,7 @@ def test_jobs_are_absent_while_the_job_manager_fails_and_a_dead_jvm_is_not_ready
         for errors in (1, 2):
             seen = scrape(url)
             assert (seen.select("logctl_flink_jobs"), seen.value("logctl_service_scrape_errors_total")) == ([], errors)
-        assert log_of("flink").count("The service cannot fetch some of its metrics") == 1
+        assert log_of("flink").count("The logctl service cannot fetch some of its metrics") == 1
 
         (tmp_path / "jdk/bin/java.fails").touch()
         os.kill(jvm_pids("flink")[0], signal.SIGKILL)

@@ -110,7 +110,7 @@ def test_a_topic_that_is_not_compacted_is_in_the_log_the_list_and_health(address
     [cause] = [cause for cause in causes if cause["kind"] == "service-problem"]
     for text in (log_of("connect"), run_command("service", "list").err, cause["detail"] + cause["hint"]):
         assert "the config topic loose-configs has cleanup.policy=delete" in text
-        assert "export the connectors at once" in text
+        assert "export the connectors now" in text
 
 
 def test_the_watch_follows_a_topic_that_is_changed_deleted_and_created_again(address: str) -> None:

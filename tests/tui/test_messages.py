@@ -47,7 +47,7 @@ def test_older_and_newer_pages(node):
     with dashboard(node.address, "messages", "orders:1") as dash:
         dash.wait_for("last records shown")
         dash.press("b")
-        dash.wait_for("first records shown; press N for newer ones")
+        dash.wait_for("oldest records shown; press N for newer ones")
         dash.press("N")
         dash.wait_for("last records shown")
         dash.wait_for("order-1141 ")

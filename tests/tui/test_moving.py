@@ -43,7 +43,7 @@ def test_a_move_is_begun_watched_and_cancelled(nodes):
         dash.press("enter")
         dash.wait_for("y go ahead")
         dash.press("y")
-        dash.wait_for("esc leave the job running")
+        dash.wait_for("esc leave this job running")
         dash.press("escape")
         dash.wait_for("+3 -2")
         dash.wait_for("broker 3 being added")
@@ -102,7 +102,7 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
         dash.press("y")
         dash.wait_for("1 of 2 partitions")
         dash.press("x")
-        screen = dash.wait_for("stopped following the job; 1 partition still moves, throttled")
+        screen = dash.wait_for("stopped following the move job; 1 partition still moves, throttled")
         assert "cancelled" not in screen
         assert "warning" not in screen
         dash.wait_for("Cancel the moves   Resume   Undo")

@@ -388,7 +388,7 @@ def salted_password(mechanism: str, password: str, salt: bytes, iterations: int)
 def typed_password(text: str) -> Secret:
     """The password typed at the terminal or read from stdin. Raises UsageError when it is empty."""
     if not text:
-        raise UsageError("the password is empty")
+        raise UsageError("cannot set SCRAM credentials: the password is empty")
     return Secret(text)
 
 

@@ -277,7 +277,7 @@ def _of_entities(build: Callable[..., Unresolved]) -> Callable[..., Unresolved]:
 def set_(
     named: Named,
     settings: Annotated[
-        Mapping[str, str] | None, Argument("The settings with their new values.", "SETTING=VALUE")
+        Mapping[str, str] | None, Argument("The settings to change, with their new values.", "SETTING=VALUE")
     ] = None,
     *,
     delete_config: Annotated[

@@ -112,7 +112,7 @@ def describe(
         Argument(
             "Ids of the nodes to describe.",
             "ID",
-            missing="no node was named",
+            missing="no node was named to describe",
             missing_hint="run `logctl node list` to list the nodes",
         ),
     ],

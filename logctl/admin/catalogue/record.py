@@ -22,7 +22,7 @@ class PartitionOffsets(TypedDict):
     name: Annotated[str, "the topic name and partition number, such as orders-0"]
     topic: str
     partition: int
-    earliest: Annotated[int, "the log start offset"]
+    earliest: Annotated[int, "the partition's log start offset"]
     latest: Annotated[int, "the offset that the partition's next record will get"]
     stable: Annotated[int, "the last stable offset, up to which read_committed consumers can read"]
     offset: Annotated[int | None, "the offset found for the requested time; null if all records are older"]

@@ -115,7 +115,7 @@ def diff(
         return diff_view(session, versions_diff(session, subject, old, new), exit_code)
     if new is not None:
         raise UsageError(
-            "--file is compared with one version of the subject, but two were named",
+            "--file is compared with one version of the subject, but two versions were named",
             "name only one schema version, or omit --file to compare the two versions",
         )
     return diff_view(session, file_diff(session, subject, old, file, file_format, reference or {}), exit_code)

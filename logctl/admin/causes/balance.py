@@ -61,7 +61,7 @@ def _by_bytes(view: ClusterView) -> Iterator[Cause]:
         "Data is spread unevenly over brokers",
         f"broker {most} holds {size_text(loads[most])}, broker {least} only {size_text(loads[least])}",
         hint="move replicas to the emptier brokers",
-        remedies=[change_remedy("even out the brokers' data", "reassign execute", balance="bytes")],
+        remedies=[change_remedy("spread data evenly over the brokers", "reassign execute", balance="bytes")],
         variant="bytes",
     )
 

@@ -26,7 +26,7 @@ from logctl.admin.wording import listed
 
 _TITLES: Final = {
     "differing-settings": "Brokers have different settings",
-    "group-coordinators": "Groups have no coordinator",
+    "group-coordinators": "Some groups have no coordinator",
     "lagging-quorum": "Observers lag behind the metadata quorum",
     "offline-log-dirs": "A log directory is offline",
     "rack-spread": "Partitions are in too few racks",

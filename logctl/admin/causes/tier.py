@@ -48,7 +48,7 @@ _FASTER: Final = (
     "remote.log.manager.copier.thread.pool.size; segments stay on disk until they are uploaded"
 )
 _TASKS: Final = {
-    "upload": _TierEvent("uploads fail", "tier-failing", "Uploads to remote storage fail", _CHECK_STORE),
+    "upload": _TierEvent("uploads fail", "tier-failing", "Segment uploads to remote storage fail", _CHECK_STORE),
     "read": _TierEvent("remote reads fail", "tier-failing", "Reads from remote storage fail", _CHECK_STORE),
     "local retention": _TierEvent("local retention fails", "tier-failing", "Local retention fails", _CHECK_STORE),
     "follower": _TierEvent(
@@ -62,7 +62,7 @@ _TASKS: Final = {
     "other": _TierEvent("a task of tiered storage fails", "tier-failing", "Tiered storage fails", _CHECK_STORE),
 }  # fmt: skip
 _STALLED: Final = _TierEvent("uploads are stalled", "tier-behind", "Remote storage uploads are stalled", _FASTER)
-_BEHIND: Final = _TierEvent("uploads are behind", "tier-behind", "Remote storage uploads lag", _FASTER)
+_BEHIND: Final = _TierEvent("uploads are behind", "tier-behind", "Remote storage uploads are behind", _FASTER)
 _NO_STORE: Final = _TierEvent(
     "the broker has no remote storage", "tier-misconfigured", "A broker has no remote storage",
     f"restart the broker with `logctl up --tier URL`, or with {URL_SETTING}; until then it cannot serve remote records",

@@ -558,7 +558,7 @@ class _Run:
             # A rolling operation ends at its first failure; the other nodes were not touched.
             if len(failed) == changes:
                 raise errors[0]
-            message = f"the operation was not completed on {len(failed)} of {changes} nodes"
+            message = f"the rolling operation was not completed on {len(failed)} of {changes} nodes"
             raise PartialFailure(message, [errors[0].message], errors[0].hint)
         if len(failed) == changes:
             kinds = {type(error) for error in errors}

@@ -131,7 +131,7 @@ def refuse_other_services(plan: Plan, snapshot: Snapshot, source: str) -> None:
         planned = plan.services.get(name, found)
         if set(planned.split(",")).isdisjoint(found.split(",")):
             raise UsageError(
-                f"{source} was made for the service at {planned}, but the selected service is at {found}",
+                f"{source} was made for the service at {planned}, but the selected {name} service is at {found}",
                 f"use --{name} or -C to select the service that the plan was made for, at {planned}",
             )
         for field, present in snapshot.service_ids.get(name, {}).items():

@@ -49,7 +49,7 @@ def _config(present: Mapping[str, str], arguments: Arguments) -> dict[str, str]:
         if HIDDEN in value:
             raise UsageError(
                 f"connector {arguments['name']}: setting {key} contains the placeholder {HIDDEN} instead of a secret",
-                "write the setting's value with its secret, or a reference to a config provider such as ${env:NAME}",
+                "write the real secret in the connector setting, or refer to a config provider such as ${env:NAME}",
             )
     return {key: value for key, value in present.items() if key not in arguments["unset"]} | changed
 

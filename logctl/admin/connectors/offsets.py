@@ -76,11 +76,11 @@ def parse_offsets(
         if not isinstance(key, dict) or not isinstance(value, dict | None):
             raise UsageError("a connector's partition must be a JSON object, and its offset a JSON object or null")
         if canonical(key) in found:
-            raise UsageError(f"the partition {masked_text(canonical(key))} is given twice")
+            raise UsageError(f"the connector's partition {masked_text(canonical(key))} is given twice")
         found[canonical(key)] = None if value is None else canonical(value)
     if not found:
         raise UsageError(
-            "no offset was given",
+            "no connector offset was given",
             "give the connector's offsets as TOPIC:PARTITION=OFFSET, with --partition and --offset, or with --file",
         )
     return found

@@ -95,7 +95,7 @@ class PatchSettings(NamedTuple):
                 f"setting {both[0]} is both set and unset", f"give either {both[0]}=VALUE or --unset {both[0]}"
             )
         if "name" in (*self.settings, *self.unset) or CLASS in self.unset:
-            raise UsageError(f"a connector's name cannot be changed, and its {CLASS} cannot be unset")
+            raise UsageError(f"a connector's name cannot be changed, and its setting {CLASS} cannot be unset")
         refuse_clear_secrets(self.settings, NO_PASSWORDS)
 
     def resolve(self, session: Session) -> ApplyConnectors:

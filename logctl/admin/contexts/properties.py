@@ -201,7 +201,9 @@ def parse_properties(pairs: Iterable[str]) -> ClientProperties:
 
 
 def _refuse_prompt(purpose: str) -> str:
-    raise UsageError(f"{purpose}: this command cannot prompt for a secret", "give the secret as env:NAME or file:PATH")
+    raise UsageError(
+        f"{purpose}: this command cannot prompt for a secret", "give the secret's source as env:NAME or file:PATH"
+    )
 
 
 def assemble(

@@ -101,7 +101,7 @@ class LagVerdict(NamedTuple):
 
 _WITHIN_COMMITS: Final = "the lag is at most the number of records produced in two commit intervals"
 """There is no backlog, so a time to catch up would only measure the noise of the two rates."""
-_NO_COMMIT: Final = LagVerdict(None, "no offset has been committed")
+_NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset")
 _EMPTY: Final = LagVerdict("ok", "there are no records to read")
 _NO_END: Final = LagVerdict(None, "the partition's end offset is unknown")
 
@@ -182,7 +182,10 @@ def _word(points: _Whole, known: LagFacts, lag: int, patience_s: float) -> tuple
     if lag == 0:
         return "ok", "the group has read all records"
     if not known.read and not _is_self_assigned(points, patience_s):
-        return "stopped", f"no member is assigned, and {counted(lag, 'record')} {'is' if lag == 1 else 'are'} unread"
+        return (
+            "stopped",
+            f"no member owns the partition, and {counted(lag, 'record')} {'is' if lag == 1 else 'are'} unread",
+        )
     unread = f"{counted(lag, 'record')} unread"
     highest = max(point.committed for point in points)
     still_s = _still_s(points)
@@ -299,7 +302,7 @@ def judge_group(partitions: Iterable[tuple[str, LagVerdict]], lags: Iterable[int
     alike = sum(verdict.word == worst for _, verdict in judged)
     reason = worst_verdict.reason if len(judged) == 1 else f"{name}: {worst_verdict.reason}"
     if worst == "ok":
-        reason = "the group has read all records" if not any(lags) else "the group keeps up"
+        reason = "the group has read all records" if not any(lags) else "the group keeps up with new records"
     elif alike > 1:
         reason += f" (and {alike - 1} more partition{'s' * (alike > 2)})"
     never = any(verdict.never for _, verdict in judged)

@@ -76,7 +76,10 @@ class RemoveMembers(NamedTuple):
     def check(self) -> None:
         """Raises UsageError."""
         if self.named is not None and not self.named:
-            raise UsageError("no member was named", "name members as `logctl group members` lists them, or give --all")
+            raise UsageError(
+                "no group member was named for removal",
+                "name members as `logctl group members` lists them, or give --all",
+            )
 
     def resolve(self, session: Session) -> RemoveMembers:
         """The same, with the group's members. Raises OperationFailed when the group does not exist."""

@@ -81,7 +81,7 @@ class CatchUp:
                 least_lag = state.lag
                 patience.renew()
             if state.pending and patience.expired:
-                raise self.refusal(f"{state.pending}, and nothing was copied {patience.limit}", state.hint)
+                raise self.refusal(f"{state.pending}, and the mirror's lag did not fall {patience.limit}", state.hint)
             yield Progressed("partition", state.current_partitions, state.partitions)
             deadline.pause(_POLL_S if state.pending else min(_POLL_S, quiet.left_s))
             if deadline.cancelled:
@@ -188,7 +188,7 @@ class CatchUp:
             raise self.refusal(f"cannot check whether every schema is copied: {error.message}", hint) from error
         for problem in plan.problems:
             raise self.refusal(problem.problem, f"{problem.advice}; {_WITHOUT_SCHEMAS}")
-        return f"subject {plan.missing[0].subject} has a schema that is not copied" if plan.missing else ""
+        return f"subject {plan.missing[0].subject} has a schema that is not copied yet" if plan.missing else ""
 
     def _check_copies(self, positions: Positions, logs: Mapping[TopicPartition, LogBounds], deadline: Deadline) -> str:
         """Why the target's topics are not complete yet. Raises FailoverRefused if copied records are lost."""

@@ -43,7 +43,7 @@ class ListedMirrorTopic(TypedDict):
     topic: Annotated[str, "the topic's name on the source cluster"]
     target_topic: str
     partition: Annotated[int | None, "the partition number; null in the row of a whole topic"]
-    partitions: Annotated[int, "the topic's number of mirrored partitions; 1 in the row of a partition"]
+    partitions: Annotated[int, "number of the topic's mirrored partitions; 1 if the row describes a single partition"]
     stopped: Annotated[
         int, "number of the topic's partitions that the mirror has stopped copying; 0 or 1 in the row of a partition"
     ]

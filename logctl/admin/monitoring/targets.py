@@ -39,7 +39,9 @@ def _address(text: str, source: str) -> str:
     found = _ENDPOINT.fullmatch(text)
     if not found or not 0 < int(found[2]) < 65536:
         shown = "an address with credentials" if "@" in text else repr(text)
-        raise UsageError(f"{source}: {shown} is not a metrics endpoint", "write HOST:PORT, such as kafka1:9404")
+        raise UsageError(
+            f"{source}: {shown} is not a metrics endpoint", "write the endpoint as HOST:PORT, such as kafka1:9404"
+        )
     return f"{_LOOPBACK_OF_WILDCARD.get(found[1], found[1])}:{int(found[2])}"
 
 

@@ -38,7 +38,7 @@ class TransferLeader(NamedTuple):
             hint = "run `logctl partition move` to place a replica on the broker"
             raise Declined(f"broker {self.broker} has no in-sync replica of {listed(unfit)}", hint)
         targets = [TargetReplicas(one.place, tuple(sorted(one.target, key=self.broker.__ne__))) for one in chosen]
-        plan = reordered_and_elected(f"transfer leadership to broker {self.broker}", targets, snapshot)
+        plan = reordered_and_elected(f"transfer partition leadership to broker {self.broker}", targets, snapshot)
         return (
             plan
             if plan.steps

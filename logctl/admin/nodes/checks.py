@@ -432,7 +432,7 @@ def _forgotten_throttles(view: ClusterView, limits: HealthThresholds) -> Iterato
 def _uncompacted(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:
     for name, reason in sorted(view.uncompacted.items()):
         hint = "fix the compaction error, then run `logctl compact trigger`; the log grows until it is compacted"
-        yield _Finding(Severity.WARNING, f"partition {name}", f"the log cannot be compacted: {reason}", hint)
+        yield _Finding(Severity.WARNING, f"partition {name}", f"the partition cannot be compacted: {reason}", hint)
 
 
 def _expiring_certificates(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]:

@@ -259,7 +259,7 @@ class PlaybookPlanner:
         """The question is not asked now: it may read whole topics, and its result would be out of date."""
         if waits:
             self._unforeseen = key
-        return PlannedStep(key, title, CHECKED, (f"{condition}, evaluated when the step is reached",))
+        return PlannedStep(key, title, CHECKED, (f"{condition}, evaluated when the playbook step is reached",))
 
     def _change(
         self, step: PlaybookStep, act: ChangeAct, key: str, title: str, variables: PlaybookVariables

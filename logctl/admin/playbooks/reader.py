@@ -241,7 +241,7 @@ class _Reader:
         whole = given.node.id == "scalar" and re.fullmatch(r"\$\{[^{}]+\}", given.node.value)
         if given.node.id != "sequence" and not whole:
             given.refuse(
-                "a command must be a list of the program and its arguments",
+                "a playbook step's command must be a list of the program and its arguments",
                 "write the playbook step's command as a list, such as run: [systemctl, status, kafka]",
             )
         return _remote("run", {"command": _value(given, scope._replace(secrets=frozenset()))}, fields, scope)
@@ -417,7 +417,10 @@ def _check_names(found: Expression, field: PlaybookField, scope: _Scope) -> None
 
 def _matching(field: PlaybookField, form: re.Pattern[str], expected: str) -> str:
     if not form.fullmatch(field.text()):
-        field.refuse(f"{field.text()!r} is not a valid name", f"use a name of {expected}, starting with a letter")
+        field.refuse(
+            f"{field.text()!r} is not a valid name",
+            f"give the playbook or variable a name of {expected}, starting with a letter",
+        )
     return field.text()
 
 

@@ -54,7 +54,7 @@ def read_question(template: Template | str) -> SqlQuestion:
         outline += _STAND_IN if isinstance(piece, Expression) else piece
     if len(split_statements(outline)) != 1 or not is_question(outline):
         raise UsageError(
-            "the field `sql` must be one SELECT without EMIT",
+            "the playbook step's field `sql` must be one SELECT without EMIT",
             "run CREATE, INSERT INTO ... SELECT or DROP in a playbook step with `change: query apply`",
         )
     return SqlQuestion(tuple(texts), tuple(values), tuple(_quote_at(outline, start) for start in starts))

@@ -159,7 +159,7 @@ class IntegerType(TypeCodec):
     def read(self, reader: AvroReader) -> int:
         number = reader.long()
         if self._bits == 32 and not -(1 << 31) <= number < 1 << 31:
-            raise DataMisfit("the value does not fit in an Avro int (32 bits)")
+            raise DataMisfit(f"the number {number} does not fit in an Avro int (32 bits)")
         return number
 
     def write(self, writer: AvroWriter, value: Any) -> None:

@@ -24,7 +24,7 @@ EDITED_BYTES_MAX: Final = 64 << 10
 _DEPTH_MAX: Final = 40
 _HEX_SUFFIX: Final = ":hex"
 _LINE_SEPARATORS: Final = re.compile("[\u2028\u2029]")
-HEADER_FORMS: Final = "name=text, name:hex=00ff, or name alone for a null value"
+HEADER_FORMS: Final = "headers as name=text, name:hex=00ff, or name alone for a null value"
 
 
 def form_of(data: bytes | None, *, one_line: bool = False) -> str:

@@ -62,7 +62,7 @@ def _check_nesting(document: Any) -> None:
         level = [inner for values in containers if isinstance(values, list | ValuesView) for inner in values]
         if not level:
             return
-    raise ValueError(f"the JSON is nested more than {_NESTING_MAX} levels deep")
+    raise ValueError(f"the record's JSON is nested more than {_NESTING_MAX} levels deep")
 
 
 class _ExactInteger(int):

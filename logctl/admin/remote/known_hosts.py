@@ -79,7 +79,8 @@ class KnownHosts:
         for entry in known:
             if entry.revoked and entry.key == shown:
                 raise HostKeyChanged(
-                    f"{label}: the host key {shown} is revoked in {entry.place}", "give the machine a new SSH host key"
+                    f"{label}: the host key {shown} is revoked in {entry.place}",
+                    "replace the machine's revoked SSH host key",
                 )
         valid = [entry for entry in known if not entry.revoked]
         if any(entry.key == shown for entry in valid):

@@ -112,7 +112,7 @@ def _key_in(path: str, ask: Callable[[str], str]) -> paramiko.PKey:
         except LogctlError:
             raise
         except Exception as error:
-            reason = "the passphrase is wrong" if passphrase else "the file holds no usable private key"
+            reason = "the SSH key's passphrase is wrong" if passphrase else "the file holds no usable private key"
             raise UsageError(f"{path}: {reason}", "check the SSH key with `ssh-keygen -y -f FILE`") from error
     raise UsageError(f"the SSH key {path} is encrypted, and no passphrase was given")
 

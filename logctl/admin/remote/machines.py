@@ -337,7 +337,7 @@ def _set_up(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) 
     words = [arguments["run_as"], host.home, arguments["python"], places.settings, host.service]
     if files := arguments.get("read_files"):
         pairs = [word for pair in files for word in pair]
-        run_script(nodes, host, _CHECK_READABLE, [arguments["run_as"], *pairs], "the node would not start")
+        run_script(nodes, host, _CHECK_READABLE, [arguments["run_as"], *pairs], "the node would fail to start")
     if arguments.get("checks_settings"):
         run_script(nodes, host, _CHECK_SETTINGS, words, "the node would not start with the new settings")
     words += [arguments["cluster_id"], *arguments["directories"], "--", *arguments["flags"]]
@@ -405,7 +405,7 @@ def uninstall(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
         places = places_of(host)
         files = [places.executable, places.settings, places.unit, places.cache, places.previous, places.password]
         words = [host.service, places.keystore, places.truststore, *files]
-        run_script(nodes, host, _TAKE_DOWN, words, "the node could not be removed")
+        run_script(nodes, host, _TAKE_DOWN, words, "the node could not be removed from the machine")
     deadline.renew()
     return _outcome(name, f"removed the node from machine {name}; the node's data stays on the machine")
 

@@ -202,7 +202,7 @@ def _unasked(error: LogctlError, with_records: Sequence[str], site: SiteSurvey) 
         reason = f"the cluster has data on {', '.join(with_records)}"
     elif site.failures:
         name, failure = next(iter(site.failures.items()))
-        reason = f"{name} cannot be checked for data of the cluster ({failure.message})"
+        reason = f"machine {name} cannot be checked for data of the cluster ({failure.message})"
         hint = f"make machine {name} reachable over SSH, or remove its node_id from the inventory"
     else:
         reason = "a cluster may already run at the context's bootstrap address"

@@ -106,7 +106,9 @@ class RemoteNodes:
         warn: Callable[[str], None] = lambda message: None,
     ) -> None:
         if at_once < 1:
-            raise UsageError(f"{at_once} is not a valid number of parallel hosts", "allow at least 1 host at a time")
+            raise UsageError(
+                f"{at_once} is not a valid number of parallel hosts", "set the number of parallel hosts to 1 or more"
+            )
         self.hosts = MappingProxyType(dict(hosts))
         self.known_hosts = known_hosts or KnownHosts()
         self._ask = ask
@@ -262,7 +264,7 @@ class RemoteNodes:
             while left:
                 if self._cancelled.is_set():
                     raise Cancelled(
-                        "the operation on the hosts was cancelled",
+                        "the SSH operation on the hosts was cancelled",
                         "the commands running on the hosts were signalled to stop",
                     )
                 try:

@@ -119,7 +119,7 @@ def _refuse_unsecured(machines: Mapping[str, MachineSurvey]) -> None:
         raise OperationFailed("no machine of the inventory has a node installed with `logctl node install`", hint)
     for name, machine in machines.items():
         if not is_secured(machine.settings):
-            raise OperationFailed(f"{name} has no node installed with `logctl node install --secure`", hint)
+            raise OperationFailed(f"machine {name} has no node installed with `logctl node install --secure`", hint)
 
 
 class _RenewedNode(NamedTuple):

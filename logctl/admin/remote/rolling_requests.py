@@ -116,7 +116,9 @@ class Upgrade(NamedTuple):
         if bool(self.target.nodes) == self.rolling:
             raise UsageError("give either the nodes to upgrade, or --rolling for all nodes")
         if self.executable is None and self.kafka_home is None:
-            raise UsageError("no version to upgrade to was given", "give --executable FILE, --kafka-home DIR, or both")
+            raise UsageError(
+                "no version to upgrade the nodes to was given", "give --executable FILE, --kafka-home DIR, or both"
+            )
 
     def resolve(self, session: Session) -> Operation:
         return _replacement(session, self.target, self.executable, None, self.kafka_home)

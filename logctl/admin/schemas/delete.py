@@ -58,7 +58,7 @@ class DeleteSchemas(NamedTuple):
         if self.version is not None and len(self.subjects) != 1:
             raise UsageError("--version needs exactly one subject", "name one subject, or leave out --version")
         if self.version is not None and self.version < 1:
-            raise UsageError(f"{self.version} is not a valid schema version", "give a version number of 1 or more")
+            raise UsageError(f"{self.version} is not a valid schema version", "give a schema version of 1 or more")
         for subject in self.subjects:
             check_subject(subject)
 

@@ -101,7 +101,8 @@ class SetRegistrySetting(NamedTuple):
             raise UsageError(f"the global {self.setting} cannot be reset to a default", hint)
         if self.subjects is not None and self.value == "READONLY_OVERRIDE":
             raise UsageError(
-                "READONLY_OVERRIDE applies only to the whole registry", "to make a subject read-only, use mode READONLY"
+                "mode READONLY_OVERRIDE applies only to the whole registry",
+                "to make a subject read-only, use mode READONLY",
             )
         if self.force and self.value != IMPORT:
             raise UsageError("--force applies only when the schema registry mode is set to IMPORT")
@@ -155,7 +156,7 @@ def setting_step(
 ) -> Step:
     def sentence(value: str | None) -> str:
         if value is None:
-            return f"let {_owner(subject)} follow the registry's {setting}"
+            return f"let {_owner(subject)} follow the registry's global {setting}"
         return f"set the {setting} of {_owner(subject)} to {value}"
 
     action, about = f"registry.{setting}", (settings_resource(subject),)

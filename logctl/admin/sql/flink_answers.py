@@ -28,7 +28,7 @@ _POLL_S: Final = 0.1
 _TOPIC_CHECK_S: Final = 2.0
 _JOB_NAME: Final = "logctl sql"
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
-_WHOLE_TABLE: Final = "Flink reads a table from its beginning, so the existing rows come first"
+_WHOLE_TABLE: Final = "Flink reads a table from its beginning, so the query shows the existing rows first"
 _UNCOUNTED: Final = (
     "Flink does not count unreadable records: it skips invalid JSON, reads a value that does not fit the column's type "
     "as NULL, and cuts off the fraction in an integer column"

@@ -70,7 +70,7 @@ def _headline(item: Mapping[str, Any]) -> str:
         rate = "" if item["records_per_s"] is None else f"; now {rate_count_text(item['records_per_s'])}"
         lines.append(f"  records: {counts}{rate}")
         held, failed = count_text(item["state_rows"]), count_text(item["failed_rows"])
-        lines.append(f"  rows: {held} in the query's state, {failed} for which a SQL expression failed")
+        lines.append(f"  rows in the query's state: {held}; rows for which a SQL expression failed: {failed}")
     details = {
         "watermark": time_text(item["watermark_ms"]),
         "first unreadable record": item["first_unreadable"],

@@ -131,7 +131,7 @@ def _column_rows(relation: SqlRelation) -> Iterator[SqlRow]:
 def _properties(session: Session, relation: SqlRelation, definitions: SqlDefinitions) -> Iterator[SqlRow]:
     topic = find_topic(session, relation.topic)
     yield from ((name, str(value)) for name, value in relation._asdict().items() if value and name != "columns")
-    yield "partitions", "the topic does not exist" if topic is None else str(len(topic.partitions))
+    yield "partitions", f"topic {relation.topic} does not exist" if topic is None else str(len(topic.partitions))
     for name, kind, role in _column_rows(relation):
         yield f"column {name}", f"{kind} ({role})" if role else kind
     for item in described_queries(session, definitions.writers_of(relation.name)):

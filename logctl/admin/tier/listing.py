@@ -75,7 +75,7 @@ class ListedTier(TypedDict):
     retention_bytes: Annotated[
         int | None, "size limit of each partition, local and remote records together; -1: no limit; null: not reported"
     ]
-    errors: Annotated[list[ListedTierError], "the tiered storage tasks that fail on leaders and followers"]
+    errors: Annotated[list[ListedTierError], "errors of failing tiered storage tasks, on leaders and followers"]
 
 
 class ListedTierBroker(TypedDict):

@@ -94,7 +94,7 @@ class Trim(NamedTuple):
             tuple(_step(topic, cuts) for topic in dict.fromkeys(topic for topic, _ in cuts)),
             tuple(so)
             if len(so) <= _NAMED_AT_MOST
-            else (f"{len(so)} partitions already start at or after the requested offset",),
+            else (f"the logs of {len(so)} partitions already start at or after the requested offset",),
             _emptied([one for one, (cut, seen) in cuts.items() if cut == seen["end"]]),
             snapshot.cluster_id,
             Wants(looks=tuple(_log(place) for place in cuts)),

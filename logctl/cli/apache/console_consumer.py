@@ -233,7 +233,7 @@ def _open(session: Session, group: str | None, consumer: Consumer) -> Callable[[
     from logctl.admin.groups.reader import GroupReader
     from logctl.cli.shell.confirm import check_allowed
 
-    check_allowed(session, "group.read", f"read topics for group {group}")
+    check_allowed(session, "group.read", f"read topics as a member of group {group}")
     consumer.waits_for_partitions = True
     reader = GroupReader(session.cluster, group, consumer, session.timeout_s, sys.stdout.flush)
     reader.open(session.deadline)

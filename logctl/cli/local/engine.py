@@ -37,7 +37,7 @@ class ListedEngine(TypedDict):
     engine: Annotated[str, "the kind of engine: logctl (bundled), apache or flink"]
     version: str
     state: Annotated[str, "state of the engine's installation: ready, no-java (no usable Java was found) or damaged"]
-    trouble: Annotated[str | None, "why the engine cannot be used"]
+    trouble: Annotated[str | None, "why the Kafka or Flink engine cannot be used"]
     source: Annotated[str, "origin of the engine: bundled (with logctl), maven, or distribution (--kafka-home)"]
     path: Annotated[str | None, "the folder with the jars, or the unpacked distribution, of Apache Kafka or Flink"]
     size_bytes: int | None

@@ -64,7 +64,7 @@ class StartChoice(NamedTuple):
             ConfigFileEntry(
                 name,
                 text,
-                f"-c {name}" if name in self.given else f"kept from the last start (remove with --unset {name})",
+                f"-c {name}" if name in self.given else f"setting from the last start (remove with --unset {name})",
             )
             for name, text in texts.items()
         ]
@@ -178,7 +178,7 @@ def next_steps(folder: Path, addresses: Sequence[str]) -> str:
         from logctl.cli.local.secure import way_in
 
         where = way_in(folder, addresses) or where
-    return f"next: logctl topic create NAME {where}; stop with `logctl down{local_nodes.data_flag(folder)}`"
+    return f"next: logctl topic create NAME {where}; stop the nodes with `logctl down{local_nodes.data_flag(folder)}`"
 
 
 class StartProgress:

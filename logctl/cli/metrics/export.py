@@ -101,7 +101,9 @@ def run_command(
     from logctl.cli.metrics.exporter_service import ExporterService
     from logctl.services.listening import check_exposure
 
-    check_exposure(host, is_secured=False, insecure=insecure, how_to_secure="listen on loopback behind a TLS proxy")
+    check_exposure(
+        host, is_secured=False, insecure=insecure, how_to_secure="run the exporter on loopback behind a TLS proxy"
+    )
     scope = _scope((topic_filter, topic_exclude), (group_filter, group_exclude), skip, time_lag_fetches)
     timeout_s = parse_timeout_s(read_timeout)
     return lambda service: ExporterService(service, call, scope, timeout_s).serve(host, port)

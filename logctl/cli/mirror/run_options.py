@@ -44,7 +44,7 @@ def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]
     for name, cluster in (("from", "source"), ("to", "target")):
         if name not in options:
             raise UsageError(
-                f"no {cluster} cluster was given for the mirror", f"give --{name} with a context or HOST:PORT"
+                f"no {cluster} cluster was given for the mirror", f"give --{name} CONTEXT or --{name} HOST:PORT"
             )
     return options
 

@@ -40,7 +40,7 @@ class VerifiedPartition(TypedDict):
     topic: str
     partition: int
     start: Annotated[int, "the first offset that was read"]
-    end: Annotated[int, "the last offset that was read, plus one"]
+    end: Annotated[int, "the last offset that was read from the partition, plus one"]
     batches: int
     records: Annotated[int, "number of records, excluding control records"]
     size_bytes: int

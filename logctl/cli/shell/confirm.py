@@ -85,7 +85,7 @@ def _show(plan: Plan) -> None:
         for line in diff_lines(step):
             note(line)
     if len(plan.steps) > _STEPS_SHOWN:
-        note(f"and {len(plan.steps) - _STEPS_SHOWN} more steps; --dry-run shows all steps of the plan")
+        note(f"and {len(plan.steps) - _STEPS_SHOWN} more steps of the plan; --dry-run shows all steps")
     for line in plan.impact:
         note(line)
 

@@ -182,7 +182,7 @@ def _csv_of(view: View, columns: Sequence[Column], headers: bool) -> str:
 def finish(errors: Mapping[str, LogctlError]) -> None:
     """After a listing was shown: what could not be determined, each on its line. Raises PartialFailure then."""
     if errors:
-        raise PartialFailure("the command's output is incomplete", [str(error) for error in errors.values()])
+        raise PartialFailure("this logctl command's output is incomplete", [str(error) for error in errors.values()])
 
 
 def as_json(document: object) -> str:

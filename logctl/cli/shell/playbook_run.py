@@ -48,7 +48,7 @@ def show_plan(plan: PlaybookPlan) -> None:
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
         output.note(f"  {step.key}  {step.title}: {state}{what}")
     if len(steps) > _SHOWN:
-        output.note(f"  and {len(steps) - _SHOWN} more steps; `logctl playbook plan` shows all steps")
+        output.note(f"  and {len(steps) - _SHOWN} more playbook steps; `logctl playbook plan` shows all steps")
 
 
 class PlaybookAccount:
@@ -136,7 +136,7 @@ class PlaybookAccount:
         elif isinstance(inner, Progressed):
             self._pulse.doing = f"{event.key}  {progress_text(inner)}"
         elif isinstance(inner, Waiting):
-            self._pulse.doing = f"{event.key}  waiting until the cluster shows the change"
+            self._pulse.doing = f"{event.key}  waiting until the cluster shows the step's change"
         elif isinstance(inner, GateClosed):
             self._pulse.print_line(f"{event.key}  waiting: {'; '.join(inner.sentences)}")
         elif isinstance(inner, Verified):

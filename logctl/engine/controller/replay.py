@@ -98,7 +98,7 @@ class Draft:
         if found is None:
             name = self.see("topic_names").get(topic_id)
             if name is None:
-                raise InconsistentRecord(f"a record names the topic with id {topic_id.hex()}, which does not exist")
+                raise InconsistentRecord(f"a metadata record names the unknown topic id {topic_id.hex()}")
             topic = self.see("topics")[name]
             found = dict(topic.partitions)
             self._open(TopicImage(name, topic_id, found), found)
@@ -132,7 +132,9 @@ class Draft:
     def change_broker(self, broker_id: int, epoch: int, **changes: Any) -> None:
         broker = self.see("brokers").get(broker_id)
         if broker is None or broker.epoch != epoch:
-            raise InconsistentRecord(f"a record names broker {broker_id}, which is not registered with epoch {epoch}")
+            raise InconsistentRecord(
+                f"a metadata record names broker {broker_id}, which is not registered with epoch {epoch}"
+            )
         self.own("brokers")[broker_id] = broker._replace(**changes)
 
     def begin_transaction(self) -> None:

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 def _gzip_level(value: int) -> str | None:
-    return None if value == -1 or 1 <= value <= 9 else "the value must be between 1 and 9, or -1 for the default"
+    return None if value == -1 or 1 <= value <= 9 else "the gzip level must be between 1 and 9, or -1 for the default"
 
 
 _REPLICA: Final = re.compile(r"\d+:\d+", re.ASCII)

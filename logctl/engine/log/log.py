@@ -412,7 +412,7 @@ class Log(RetainedLog):
             self._unsealed.remove(segment)
         if self._was_taken_back(segment) and position < segment.size:
             kept = segment.keep_tail(position)
-            self.notes.append(f"Records restored from a *.damaged file were truncated; a copy is kept as {kept}")
+            self.notes.append(f"Truncation removed records restored from a *.damaged file; they are kept in {kept}")
         self._after_cut(segment.cut(offset, position))
 
     def truncate_fully_at(self, offset: int, now_ms: int = 0) -> None:

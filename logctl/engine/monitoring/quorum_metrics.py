@@ -147,7 +147,7 @@ class QuorumMetrics:
             yield None
         fenced = sum(broker.fenced for broker in image.brokers.values())
         yield gauge("offlinepartitionscount", "Partitions without a leader.", offline)
-        yield gauge("globalpartitioncount", "Partitions of the cluster.", image.partition_count())
+        yield gauge("globalpartitioncount", "Number of partitions in the cluster.", image.partition_count())
         yield gauge("globaltopiccount", "Topics of the cluster.", len(image.topics))
         yield gauge("activebrokercount", "Registered brokers that are not fenced.", len(image.brokers) - fenced)
         yield gauge("fencedbrokercount", "Registered brokers that are fenced.", fenced)

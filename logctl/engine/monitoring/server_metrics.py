@@ -58,7 +58,9 @@ def of_server(server: Server, listeners: Iterable[str], idle_ratio: float) -> li
 
 def of_requests(times: RequestTimes) -> list[Family]:
     counts = Family("logctl_requests_total", "counter", "Received requests.", ("api",))
-    seconds = Family("logctl_request_duration_seconds", "histogram", "Seconds from request to response.", ("api",))
+    seconds = Family(
+        "logctl_request_duration_seconds", "histogram", "Seconds from a Kafka request to its response.", ("api",)
+    )
     for api_key, count in times.counts.items():
         counts.add(count, API[api_key].name)
         seconds.add(times.seconds[api_key].copy(), API[api_key].name)

@@ -250,7 +250,7 @@ class ClientLedger:
             f"deleted: {name} begins at offset {start}, but deletion was requested only below offset {cut}",
         )
         twice = [value for value, count in Counter(value for _, value in records).items() if count > 1]
-        ensure(not twice, f"once: {name} holds records {twice} more than once")
+        ensure(not twice, f"once: partition {name} holds records {twice} more than once")
         unknown = {value for _, value in records} - self.sent.get(partition, set())
         ensure(not unknown, f"known: {name} holds records {unknown}, which no producer sent")
         if self.is_lossy(partition):

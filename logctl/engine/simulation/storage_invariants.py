@@ -122,7 +122,7 @@ class StorageLedger(ClientLedger):
                 acknowledged.get(record.offset, number) == number,
                 f"acknowledged: {where} does not hold the record that was acknowledged to the producer",
             )
-            ensure(found.get(record.offset, record) == record, f"unchanged: {where} has changed since its commit")
+            ensure(found.get(record.offset, record) == record, f"unchanged: the committed record at {where} changed")
             if record.offset not in found:
                 ensure(log.config.compacts, f"dense: {where} is missing")
                 lag_ms, age_ms = log.config.min_compaction_lag_ms, self.now_ms - record.timestamp

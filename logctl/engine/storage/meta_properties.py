@@ -56,7 +56,7 @@ def read_identity(disk: Disk, path: str) -> Identity | None:
         return _identity(parse_properties(disk.read_file(file).decode("utf-8")))
     except ValueError as problem:
         raise UsageError(
-            f"{file} does not identify the log directory: {problem}",
+            f"the log directory's ids cannot be read from {file}: {problem}",
             "Nothing was changed. Restore meta.properties from a backup, or write it again: version=1, cluster.id=..., "
             f"node.id=..., directory.id=... ({META_PROPERTIES} of the node's other directories has the first "
             "three values)",

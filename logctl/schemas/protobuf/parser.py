@@ -76,7 +76,8 @@ def _compile_descriptor(text: str, references: Mapping[str, Schema]) -> list[Fil
         return compile_source(source, references)
     except InvalidSchema as error:
         # The line is one of a text that the sender has never seen.
-        raise InvalidSchema(re.sub(r"^line \d+(, column \d+)?:", "in the file descriptor:", error.message)) from None
+        message = re.sub(r"^line \d+(, column \d+)?:", "in the Protobuf descriptor:", error.message)
+        raise InvalidSchema(message) from None
 
 
 def _decode(text: str) -> FileDescriptorProto:
@@ -90,7 +91,7 @@ def _decode(text: str) -> FileDescriptorProto:
         raise InvalidSchema(f"the Protobuf schema has the syntax {shortened(str(file.syntax))}; use proto2 or proto3")
     if any(len(name) > 2 * MAX_NAME_LENGTH for name, _ in messages_of(file)):
         problem = f"the fully qualified name of a Protobuf message is longer than {MAX_NAME_LENGTH} characters"
-        raise InvalidSchema(f"in the file descriptor: {problem}")
+        raise InvalidSchema(f"in the Protobuf descriptor: {problem}")
     return file
 
 
@@ -100,4 +101,4 @@ def _source(files: list[FileDescriptorProto]) -> str:
         return ProtoPrinter(files, OptionReader(files), normalize=False).text()
     except (LookupError, ValueError, TypeError) as error:
         problem = f"a map field, a group field or a name is not valid in .proto text: {shortened(str(error))}"
-        raise InvalidSchema(f"in the file descriptor: {problem}") from None
+        raise InvalidSchema(f"in the Protobuf descriptor: {problem}") from None

@@ -37,7 +37,7 @@ _RANGE = re.compile(r"(- )?(0[xX][0-9a-fA-F]+|\d+)(?: to (- )?(0[xX][0-9a-fA-F]+
 _UNEXPECTED = {
     '"': "a string is not closed or has an invalid escape",
     "'": "a string is not closed or has an invalid escape",
-    "/": "a comment is not closed",
+    "/": "a Protobuf comment is not closed",
 }
 
 

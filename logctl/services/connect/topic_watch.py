@@ -58,4 +58,4 @@ class TopicWatch:
                 "offsets"
             )
         export = f"logctl connector export --connect {self._url} > connectors.yaml"
-        return f"export the connectors at once, before the worker restarts: `{export}`; then {', then '.join(steps)}"
+        return f"export the connectors now, before the worker restarts: `{export}`; then {', then '.join(steps)}"

@@ -99,7 +99,9 @@ def flag(request: web.Request, *names: str) -> bool:
 def wants_serialized(request: web.Request) -> bool:
     name = request.query.get("format", "")
     if name.lower() not in ("", "default", "serialized"):
-        raise RegistryError(Code.BAD_REQUEST, f"The format {name[:100]!r} is not supported; use format=serialized")
+        raise RegistryError(
+            Code.BAD_REQUEST, f"The schema output format {name[:100]!r} is not supported; use format=serialized"
+        )
     return name.lower() == "serialized"
 
 

@@ -203,7 +203,7 @@ def decode_references(value: object) -> tuple[Reference, ...]:
     if value is None:
         return ()
     if not isinstance(value, list) or not all(isinstance(item, dict) for item in value):
-        raise ValueError("the field 'references' must be a list of objects")
+        raise ValueError("a schema's field 'references' must be a list of objects")
     references = tuple(Reference(item.get("name"), item.get("subject"), item.get("version")) for item in value)
     if any(tuple(map(type, reference)) != (str, str, int) for reference in references):
         raise ValueError("each schema reference needs a name, a subject and a version number")

@@ -15,7 +15,7 @@ from logctl.sql.definitions import QueryDefinition
 from logctl.sql.status import skip_advice
 
 GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
-_RETRIED: Final = "the SQL service retries automatically"
+_RETRIED: Final = "the SQL service retries the query automatically"
 _LINES: Final = re.compile(r"^(?:line \d+|\d+ records of lines \d+ to \d+): ")
 """The producer's numbers for the records of a step, which mean nothing to the operator."""
 _REFUSED_TOPIC: Final = re.compile(r"([\w.-]+): TOPIC_AUTHORIZATION_FAILED")

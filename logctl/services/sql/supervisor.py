@@ -134,7 +134,7 @@ class QuerySupervisor:
         problem = None
         if error is not None:
             error = _explained(error)
-            problem = Problem(error.message, error.hint or "the SQL service retries automatically")
+            problem = Problem(error.message, error.hint or "the SQL service retries the failed operation automatically")
         self.error = error
         self._service.report_problem(problem)
         if error is None and not self._service.was_ready and self._election.leader is not None:

@@ -30,7 +30,9 @@ def check_plan(plan: QueryPlan) -> None:
             "To join a stream with a table, use JOIN or LEFT JOIN.",
         )
     if plan.emit_final and window is None:
-        raise UsageError("EMIT FINAL needs a window.", "Add a WINDOW clause, or replace EMIT FINAL with EMIT CHANGES.")
+        raise UsageError(
+            "EMIT FINAL needs a WINDOW clause.", "Add a WINDOW clause, or replace EMIT FINAL with EMIT CHANGES."
+        )
     durations_ms = [*(window or ()), *((join.before_ms, join.after_ms, join.grace_ms) if join else ())]
     if not all(0 <= duration_ms <= MAX_DURATION_MS for duration_ms in durations_ms):
         raise UsageError(f"The durations of windows and joins must lie between 0 and {MAX_DURATION_MS} ms.")

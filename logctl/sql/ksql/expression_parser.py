@@ -62,7 +62,7 @@ class ExpressionParser(TokenCursor):
 
     def _parse_between(self, this: exp.Expr | None) -> exp.Between:
         if self.word() == "SYMMETRIC":
-            self.fail("BETWEEN SYMMETRIC is not supported.", "Use BETWEEN, with the lower bound first.")
+            self.fail("BETWEEN SYMMETRIC is not supported.", "Use BETWEEN lower_bound AND upper_bound.")
         low = self._parse_bitwise()
         self.expect("AND")
         return exp.Between(this=this, low=low, high=self._parse_bitwise())

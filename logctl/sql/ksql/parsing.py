@@ -45,7 +45,7 @@ _UNSUPPORTED: Final = {
     "CREATE SOURCE STREAM": "Use CREATE STREAM.",
     "CREATE TYPE": _TYPES,
     "CREATE VIEW": "Instead of a view, use CREATE STREAM or CREATE TABLE ... AS SELECT.",
-    "CREATE MATERIALIZED VIEW": "Use CREATE TABLE ... AS SELECT.",
+    "CREATE MATERIALIZED VIEW": "Instead of a materialized view, use CREATE TABLE ... AS SELECT.",
     "DROP CONNECTOR": _CONNECTORS,
     "DROP TYPE": _TYPES,
     "DESCRIBE CONNECTOR": _CONNECTORS,
@@ -230,7 +230,7 @@ class _StatementParser(SelectParser):
             self.fail_expecting("a property in single quotes", "Write SET 'auto.offset.reset' = 'earliest'.")
         if name.lower().removeprefix("ksql.streams.") != "auto.offset.reset":
             hint = "The SET and UNSET statements support only the property 'auto.offset.reset'."
-            raise refusal(position, f"The property {name!r} is not supported.", hint)
+            raise refusal(position, f"The property {name!r} is not supported in SET or UNSET.", hint)
         if is_unset:
             return SetOffsetReset(None)
         self.expect("=")

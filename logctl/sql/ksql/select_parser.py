@@ -62,7 +62,7 @@ class SelectParser(ExpressionParser):
             self.fail(f"{name} is not supported in a continuous query.", hint)
         if self.word() in (*_CLAUSE_WORDS, *_JOIN_WORDS):
             hint = f"The order of the clauses in a SELECT is {_CLAUSE_ORDER}."
-            self.fail(f"{self.word()} is misplaced or incomplete.", hint)
+            self.fail(f"{self.word()} is misplaced or incomplete in the SELECT.", hint)
 
     def _select_item(self) -> SelectItem:
         position = self.position

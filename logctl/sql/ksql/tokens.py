@@ -213,7 +213,7 @@ class TokenCursor(Parser):
             type_ = map_type(self.expect_type())
         else:
             names = ", ".join(SIMPLE_TYPES)
-            self.fail_expecting("a type", f"The types are {names}, DECIMAL(p, s), ARRAY<>, MAP<> and STRUCT<>.")
+            self.fail_expecting("a type", f"The data types are {names}, DECIMAL(p, s), ARRAY<>, MAP<> and STRUCT<>.")
         self.expect(">")
         return type_
 

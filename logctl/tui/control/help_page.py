@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 EVERYWHERE: Final = (
     ("1-9", "go to a tab"), ("tab", "next panel or page"),
     (":", "run a command, open a view"), ("/", "filter rows, e.g. lag>100"),
-    ("j k g G", "down, up, first, last row"), ("space V U", "mark a row, all, none"),
-    ("d v", "all details, detail pane"), ("< > o", "sort by column, reverse"),
-    ("z", "only rows with faults"), ("i", "internal topics, groups"),
-    ("w", "show extra columns"), ("c C", "copy name, shell command"),
+    ("j k g G", "go down, up, top, bottom"), ("space V U", "mark a row, all rows, none"),
+    ("d v", "row details, detail pane"), ("< > o", "sort by column, reverse"),
+    ("z", "show only rows with faults"), ("i", "internal topics, groups"),
+    ("w", "show extra columns"), ("c C", "copy name or shell command"),
     ("r p", "refresh now, pause"), ("+ -", "refresh faster, slower"),
     ("esc q", "back; q quits in top view"), ("Q", "quit the dashboard"),
 )  # fmt: skip

@@ -25,7 +25,7 @@ def moves_left(session: Session, partitions: Iterable[TopicPartition], waiting: 
     moving = f"{amount(len(names), 'partition')} still move{'s' * (len(names) == 1)}" if names else "no move is running"
     throttle = f", throttled to {rate_text(seen.throttle_bytes_per_s)}" if seen.throttle_bytes_per_s else ""
     later = f"; {amount(waiting, 'partition')} not started" if waiting else ""
-    return names, f"stopped following the job; {moving}{throttle}{later}"
+    return names, f"stopped following the move job; {moving}{throttle}{later}"
 
 
 def cancelled_moves(failures: Sequence[ItemFailed]) -> int:

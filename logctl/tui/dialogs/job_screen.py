@@ -220,7 +220,7 @@ class JobScreen(PanelScreen):
             return [*answers, PanelKey("esc", "decide later", self.close)]
         if state is JobState.RUNNING:
             stop = "stop following" if job.moves_replicas else "stop the job"
-            return [PanelKey("esc", "leave the job running", self.close), PanelKey("x", stop, job.cancel)]
+            return [PanelKey("esc", "leave this job running", self.close), PanelKey("x", stop, job.cancel)]
         if state is JobState.DONE or job.is_interrupted:
             return [PanelKey("enter", "back", self.close), *self._follow_up_keys()]
         return [PanelKey("enter", "back", self.close), *edit] if state.over else [cancel, *edit]

@@ -119,7 +119,7 @@ class AclForm(HandMadeForm):
         if (resource := _resource(values)) != "cluster":
             require(values, "names", f"name a {_RESOURCES[resource]}")
         if values["role"] == _CONSUMER:
-            require(values, "group", "name the consumer's group")
+            require(values, "group", "enter the consumer group for the ACLs")
         elif values["role"] != _PRODUCER:
             require(values, "operation", "choose at least one ACL operation")
 

@@ -106,7 +106,7 @@ class QuotaForm(HandMadeForm):
         entity, limits = self._entity(values), self._limits(values)
         if all(text is None for text in entity.values()):
             raise FieldProblem(
-                next(iter(entity)), "name an IP address" if "ip" in entity else "name a user or a client id"
+                next(iter(entity)), "name the quota's IP address" if "ip" in entity else "name a user or a client id"
             )
         removed = self._removed(values)
         if removed and any(values[name] not in (None, self._given_limits.get(name)) for name in limits):

@@ -68,7 +68,7 @@ class ColumnScreen(Dialog[str]):
             yield Input(compact=True, placeholder="search record fields, or type $.path, key:$.path or header:NAME")
             yield self._options
             yield Static(id="column-problem", classes="line")
-        yield WorkbenchKeys([("enter", "add or remove the column"), ("esc", "back"), ("↑ ↓", "choose")])
+        yield WorkbenchKeys([("enter", "add/remove selected column"), ("esc", "back"), ("↑ ↓", "choose")])
 
     def on_mount(self) -> None:
         if not self.query(WorkbenchKeys):

@@ -113,7 +113,7 @@ class EditorScreen(Dialog[RecordDraft]):
         if self._draft.value == self._source.draft.value and value:
             return f"{size}, unchanged", MUTED
         if self._source.is_compacted(self._draft):
-            return f"{size}, {COMPACTED}", MUTED
+            return f"{size}, value {COMPACTED}", MUTED
         return size + (", sent with its original spacing" if self._forms["value"] == JSON else ""), MUTED
 
     def _show(self, selector: str, span: Span) -> None:

@@ -120,7 +120,7 @@ def source_of(
     key = _field(record.key, one_line=True) if record.key is not None else DraftField()
     text = headers_text(record.headers)
     is_editable = text is not None and len(text) <= EDITED_BYTES_MAX
-    headers = DraftField(text or "") if is_editable else DraftField(locked="headers not editable: sent unchanged")
+    headers = DraftField(text or "") if is_editable else DraftField(locked="not editable: headers sent unchanged")
     value = _field(record.value, form=HEX if has_schema else "")
     if (decoded := _decoded(record.key, schemas)) is not None:
         key = DraftField(_neutral_json(decoded), SCHEMA)
@@ -148,7 +148,9 @@ def _field(data: bytes | None, form: str = "", *, one_line: bool = False) -> Dra
     if data is None:
         return DraftField(form=NULL)
     if len(data) > EDITED_BYTES_MAX:
-        return DraftField(locked=f"{size_text(len(data))}, too large to edit: sent unchanged")
+        return DraftField(
+            locked=f"{'key' if one_line else 'value'} of {size_text(len(data))}, too large to edit: sent unchanged"
+        )
     form = form or form_of(data, one_line=one_line)
     return DraftField(as_text(data, form) or "", form)
 

@@ -133,7 +133,7 @@ class RecordScreen(Dialog[tuple[int, bool]]):
     def _made_document(self, number: int, browsed: BrowsedRecord, forms: Mapping[str, str]) -> RecordDocument:
         def check() -> None:
             if number != self._number:
-                raise Cancelled("another record is shown")
+                raise Cancelled("decoding the record was cancelled because another record is shown")
 
         try:
             return record_document(self._whole(browsed).record, self._decoder, forms, check)

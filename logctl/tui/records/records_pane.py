@@ -204,4 +204,4 @@ def _where(browsing: TopicBrowsing) -> str:
         return "all readable records" if page.offline else "all records"
     if page.is_last:
         return "last records shown; press b for older ones"
-    return "first records shown; press N for newer ones" if page.is_first else "press b for older records, N for newer"
+    return "oldest records shown; press N for newer ones" if page.is_first else "press b for older records, N for newer"

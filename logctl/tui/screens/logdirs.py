@@ -27,7 +27,7 @@ class LogDirs(ReadView):
     name = "logdirs"
     title = "Log directories"
     read = "logdir list"
-    actions = (Action("logdirs.partitions", "Partitions of the broker", _partitions, "enter", ONE),)
+    actions = (Action("logdirs.partitions", "Show the broker's partitions", _partitions, "enter", ONE),)
 
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         super().__init__(store, argument)

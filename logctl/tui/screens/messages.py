@@ -31,7 +31,7 @@ _POSITIONS = (
     "-1000         the last 1000 records",
     "beginning     the first records",
     "42            from offset 42 on, in every partition",
-    "10m ago       from this time on; also 30s ago, 2h ago",
+    "10m ago       from 10 minutes ago on; also 30s ago, 2h ago",
     "2026-01-31T12:00:00Z",
 )
 
@@ -66,7 +66,7 @@ def _seek(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
 def _older(browsing: TopicBrowsing) -> None:
     if browsing.page.held and browsing.page.is_first:
-        raise UsageError("there are no older records")
+        raise UsageError("there are no older records to show")
     browsing.older()
 
 

@@ -123,7 +123,7 @@ class Overview(ResourceView):
             TablePanel(self._causes_title, lambda width: self.columns(), self.items, lambda: "checking…", True),
             GraphPanel(self._produced_title, PRODUCE_RATE.name, GOOD),
             GraphPanel(self._lag_title, LAG.name, WARNING),
-            table("Brokers", HEALTH, self._broker_columns, self._brokers, "not in this recording")._replace(
+            table("Brokers", HEALTH, self._broker_columns, self._brokers, "brokers not recorded")._replace(
                 counts_hidden=True
             ),
             table(

@@ -198,7 +198,7 @@ def _state(run: QuestionRun) -> Line:
         return [(f"query stopped after {rows}; press r to run it again", WARNING)]
     if run.error is not None:
         return [(f"failed after {rows}" if run.items else "failed", ALERT)]
-    return [(f"{rows} in {run.took_s:.1f} s, as of {(time_text(run.started_ms) or '')[11:19]} UTC", MUTED)]
+    return [(f"returned {rows} in {run.took_s:.1f} s, as of {(time_text(run.started_ms) or '')[11:19]} UTC", MUTED)]
 
 
 VIEW = SqlView

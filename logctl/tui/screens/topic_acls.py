@@ -24,7 +24,7 @@ _SHARED_ACTIONS: Final = ("acls.explain", "acls.revoke")
 
 def _scope(item: Item) -> str:
     if item["pattern_type"] == "prefixed":
-        return f"topics that begin with {item['resource_name']}"
+        return f"topics with name prefix {item['resource_name']}"
     return "all topics" if item["resource_name"] == "*" else "this topic"
 
 

@@ -114,5 +114,5 @@ def _number(text: str) -> float:
         return -duration_ms if text.startswith("-") else duration_ms
     found = _NUMBER.fullmatch(text)
     if found is None or found[2].lower() not in _FACTORS:
-        raise UsageError(f"{text!r} is not a number", "write a number such as 1000, 10MiB or 5m")
+        raise UsageError(f"{text!r} is not a number", "in the filter, write a number such as 1000, 10MiB or 5m")
     return float(found[1]) * _FACTORS[found[2].lower()]

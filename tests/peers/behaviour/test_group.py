@@ -171,7 +171,9 @@ def test_a_type_that_a_cluster_does_not_have_is_simply_not_there(logctl: Logctl,
 def test_lag_is_told_with_its_age_and_a_verdict(logctl: Logctl, group: Group, reference: ReferenceClients) -> None:
     found = lag(logctl, group.name)
     assert (found["total_lag"], found["state"], found["verdict"]) == (10, "Empty", "stopped")
-    assert found["reason"] == f"{group.topic}-0: no member is assigned, and 5 records are unread (and 1 more partition)"
+    assert found["reason"] == (
+        f"{group.topic}-0: no member owns the partition, and 5 records are unread (and 1 more partition)"
+    )
     assert column(found, "start") == [0, 0]
     assert column(found, "end") == column(found, "log_end") == [COUNT, COUNT]
     age_ms = found["partitions"][0]["time_lag_ms"]

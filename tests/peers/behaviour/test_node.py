@@ -50,7 +50,7 @@ def test_nodes_that_there_are_not(logctl: Logctl) -> None:
     both = logctl("node", "describe", "1", "77", "-o", "json", code=4)
     assert [node["id"] for node in both.json["nodes"]] == [1]
     assert [one["name"] for one in both.json["errors"]] == ["node 77"]
-    assert "no node was named" in logctl("node", "describe", code=2).err
+    assert "no node was named to describe" in logctl("node", "describe", code=2).err
 
 
 # -- leaving -----------------------------------------------------------------------------------------------------------

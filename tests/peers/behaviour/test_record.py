@@ -315,7 +315,7 @@ def test_a_group_is_read_on_from_where_it_stands(cluster: MatrixCluster, logctl:
     assert logctl(*read).out == ""
     assert logctl("group", "members", group, "-o", "json").json["members"] == [], "it has left"
     refused = logctl(*read, env={"LOGCTL_READ_ONLY": "1"}, code=5)
-    assert f"cannot read topics for group {group}" in refused.err
+    assert f"cannot read topics as a member of group {group}" in refused.err
     assert "--group cannot be combined with --count" in logctl(*read, "--count", code=2).err
 
 

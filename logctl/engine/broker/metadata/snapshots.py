@@ -87,7 +87,7 @@ def decode_snapshot(data: bytes) -> MetadataSnapshot:
     """Raises DamagedBatch when the file is not a whole snapshot, UnreadableRecord when a record makes no sense."""
     batches = list(decode_batches(data))
     if not batches or sum(batch.header.length for batch in batches) != len(data):
-        raise DamagedBatch("the file is truncated or malformed")
+        raise DamagedBatch("the snapshot file is truncated or malformed")
     header, footer = _kinds(batches[0]), _kinds(batches[-1])
     if CONTROL_SNAPSHOT_HEADER not in header or CONTROL_SNAPSHOT_FOOTER not in footer:
         raise DamagedBatch("the file does not begin with a snapshot header and end with a snapshot footer")
