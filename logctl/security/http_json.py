@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from urllib.parse import unquote, urlsplit
 
 from logctl.errors import AccessDenied, DeadlineExceeded, OperationFailed, Unreachable, UsageError
-from logctl.files.sizes import KEYS_MAX_BYTES, read_file
+from logctl.security.tls import Store, https_context
 
 _TIMEOUT_S: Final = 5.0
 _RESPONSE_BYTES_MAX: Final = 4 << 20
@@ -32,20 +32,19 @@ _LOOPBACK: Final = ("localhost", "127.0.0.1", "::1")
 class HttpRefusal(ValueError):
     """The server answered with an error status; the text is '401 Unauthorized'."""
 
+    def __init__(self, status: int, reason: str) -> None:
+        super().__init__(f"{status} {reason}")
+        self.is_temporary = status >= 500 or status == 429
+
 
 class JsonEndpoint:
-    """An HTTP address. `ca_file`: the authorities that are trusted, in place of the system's."""
+    """An HTTP address. `truststore`: the authorities that are trusted, in place of the system's."""
 
-    def __init__(self, url: str, ca_file: str = "") -> None:
+    def __init__(self, url: str, truststore: Store | None = None) -> None:
         """Raises UsageError."""
         self.url = url
         parts = urlsplit(url)
-        try:
-            if ca_file and parts.scheme == "https":
-                read_file(ca_file, KEYS_MAX_BYTES)  # OpenSSL reads without a limit
-            context = ssl.create_default_context(cafile=ca_file or None) if parts.scheme == "https" else None
-        except OSError as error:
-            raise UsageError(f"the certificates in {ca_file} cannot be read: {error}") from None
+        context = https_context(truststore) if parts.scheme == "https" else None
         proxies = urllib.request.ProxyHandler({} if parts.hostname in _LOOPBACK else None)
         self._opener = urllib.request.build_opener(_NoRedirect, proxies, urllib.request.HTTPSHandler(context=context))
 
@@ -57,7 +56,7 @@ class JsonEndpoint:
                 document = json.loads(response.read(_RESPONSE_BYTES_MAX))
         except urllib.error.HTTPError as error:
             with error:
-                raise HttpRefusal(f"{error.code} {error.reason}") from None
+                raise HttpRefusal(error.code, error.reason) from None
         except OSError as error:
             raise ValueError(str(getattr(error, "reason", error))) from None
         except (HTTPException, ValueError, RecursionError):
@@ -295,7 +294,7 @@ def basic_authorization(user_and_password: str) -> dict[str, str]:
     return {"Authorization": f"Basic {b64encode(user_and_password.encode()).decode()}"}
 
 
-def provider_location(url: str, setting: str, ca_file: str = "") -> JsonEndpoint | str:
+def provider_location(url: str, setting: str, truststore: Store | None = None) -> JsonEndpoint | str:
     """The endpoint of an identity provider, or the path of a file: URL. Raises UsageError for an address at which
     others could read or change the traffic."""
     try:
@@ -309,7 +308,7 @@ def provider_location(url: str, setting: str, ca_file: str = "") -> JsonEndpoint
         raise UsageError(
             f"{setting} must be https://HOST/PATH or file:PATH", f"an http:// URL in {setting} must point to localhost"
         )
-    return JsonEndpoint(url, ca_file)
+    return JsonEndpoint(url, truststore)
 
 
 class _NoRedirect(urllib.request.HTTPRedirectHandler):

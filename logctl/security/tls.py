@@ -75,6 +75,13 @@ def _client_context(settings: TlsSettings) -> ssl.SSLContext:
     return context
 
 
+def https_context(truststore: Store | None) -> ssl.SSLContext:
+    """For a client without a certificate; without a truststore, the system's authorities count. Raises UsageError."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    _trust(context, truststore)
+    return context
+
+
 def server_context(settings: TlsSettings, client_auth: str) -> ssl.SSLContext:
     """The context of a listener. `client_auth`: 'required', 'requested' or 'none', as `ssl.client.auth` has it. Raises
     UsageError for what cannot be read."""

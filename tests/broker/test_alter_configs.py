@@ -83,6 +83,7 @@ def test_the_older_request_replaces_the_whole_set(node: Assembled, version: int)
         ),
         ("", "message.max.bytes", "-1", "message.max.bytes cannot be '-1': the value must be at least 0"),
         ("1", "log.dirs", "/x", "log.dirs can be changed in the settings file only, with a restart"),
+        ("1", "sasl.kerberos.service.name", "x", "can be changed in the settings file only, with a restart"),
         ("1", "num.partitions", "2", "num.partitions can be changed in the settings file only, with a restart"),
         ("1", "listeners", "PLAINTEXT://:1", "listeners can be changed in the settings file only, with a restart"),
         ("", "cordoned.log.dirs", "/x", "cordoned.log.dirs must be set on one broker at a time; name the broker"),

@@ -240,12 +240,12 @@ def test_previews_name_what_a_service_loses_with_its_topic(logctl, service_topic
         return logctl("topic", verb, topic, *flags, "--dry-run").out
 
     holds = "topic held-schemas holds the schemas of a schema registry: "
-    assert f"{holds}schemas are lost" in preview("delete")
+    assert f"{holds}if the topic is deleted, schemas are lost" in preview("delete")
     assert "source connectors lose their source offsets" in preview("delete", topic="held-connect-offsets")
     grown = preview("alter", "--partitions", "2")
-    assert f"{holds}the schema registry needs this topic to have exactly one partition" in grown
+    assert f"{holds}adding partitions is harmful: the schema registry needs this topic to have exactly one" in grown
     assert f"{holds}the service needs cleanup.policy=compact" in preview("alter", "--config", "cleanup.policy=delete")
     assert holds not in preview("alter", "--config", "segment.ms=600000")
     logctl("topic", "alter", "held-schemas", "--config", "cleanup.policy=delete", "-y")
     logctl("record", "produce", "held-schemas", stdin="a\n")
-    assert f"{holds}schemas are lost" in preview("trim", "--to-latest")
+    assert f"{holds}if its records are deleted, schemas are lost" in preview("trim", "--to-latest")

@@ -27,7 +27,7 @@ MEANT: Final = (
      "needs no listener for controllers, and such a listener speaks PLAINTEXT unless something else is said"),
     (r"broker controller.quorum.voters  ?", "the quorum of a new node is the node itself"),
     (r"(broker|dynamic) .* node cannot enforce ", "a protection that the node cannot give is refused"),
-    (r"dynamic sasl.kerberos.principal.to.local.rules ", "Kerberos is set in the settings file only"),
+    (r"dynamic sasl.kerberos.(principal.to.local.rules|service.name) ", "Kerberos is set in the settings file only"),
     (r"(broker|group) \S*rack.aware.assignment.tags x,x", "a tag that is named twice counts once"),
     (r"dynamic config.providers .*,.*", "Apache Kafka finds the empty entry only at its next start"),
     (r"topic remote.storage.enable (?i: *true *): accepted", "the controller refuses it in a cluster without a store"),

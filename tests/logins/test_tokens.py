@@ -57,7 +57,7 @@ def test_a_renewer_renews_within_the_lifetime(broker, tmp_path):
     end_ms = listed(broker, "bob")[token]["issued_ms"] + 7_200_000
     broker.logctl(user(broker, "bob"), "token", "expire", token, "--after", "10m", "-y")
     assert listed(broker, "bob")[token]["expires_ms"] < end_ms
-    broker.logctl(user(broker, "bob"), "token", "renew", token)
+    assert "expires in at most 3d" in broker.logctl(user(broker, "bob"), "token", "renew", token, "--period", "3d").out
     assert listed(broker, "bob")[token]["expires_ms"] == end_ms
 
 
@@ -70,7 +70,8 @@ def test_another_user_sees_it_by_an_acl_and_cannot_renew_it(broker, tmp_path):
 
 
 def test_a_token_for_another_owner_needs_an_acl(broker, tmp_path):
-    broker.logctl(user(broker, "bob"), "token", "create", str(tmp_path / "job"), "--owner", "User:ann", code=8)
+    words = "token", "create", str(tmp_path / "job"), "--owner", "User:ann"
+    assert "cannot create the delegation token" in broker.logctl(user(broker, "bob"), *words, code=8).err
     right = "--principal", "User:bob", "--operation", "create-tokens", "--user-principal", "User:ann"
     broker.logctl({}, "acl", "grant", *right)
     token, login = create(broker, tmp_path / "job", "--owner", "User:ann", by="bob")

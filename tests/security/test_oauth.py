@@ -5,13 +5,17 @@ import time
 from base64 import urlsafe_b64encode
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import BestAvailableEncryption as Encryption
+from cryptography.hazmat.primitives.serialization import pkcs12
 from joserfc import jwt
 from joserfc.jwk import OctKey
+from support.certificates import Authority
 from support.eventually import settles
 from support.identity_provider import AUDIENCE, CLIENT_SECRET, ISSUER, identity_provider
 
 from logctl.admin.contexts.properties import assemble, from_file, parse_properties
-from logctl.errors import AccessDenied, LogctlError, UsageError
+from logctl.errors import AccessDenied, LogctlError, Unreachable, UsageError
 from logctl.security.sasl.jwks import ProviderKeys
 from logctl.security.sasl.login_session import LoginFailed, LoginRules, LoginSession
 from logctl.security.sasl.oauth import OAuthLogin, from_command, from_endpoint
@@ -138,6 +142,38 @@ def test_an_endpoint_leaks_neither_files_nor_bodies_nor_the_secret(provider, tmp
     (tmp_path / "password").write_text("s3cret")
     with pytest.raises(UsageError, match=r"holds no JWT$"):
         from_endpoint((tmp_path / "password").as_uri(), "", Secret(""), "")()
+
+
+def test_an_outage_of_the_provider_is_not_reported_as_wrong_credentials(provider, monkeypatch):
+    token = provider.token("ann")
+    monkeypatch.setattr(provider, "is_down", True)
+    with pytest.raises(Unreachable, match="503 Service Unavailable"):
+        from_endpoint(f"{provider.url}/token", "ann", Secret(CLIENT_SECRET), "")()
+    with pytest.raises(LoginFailed, match="the broker could not read the identity provider's key set"):
+        log_in(ProviderKeys(f"{provider.url}/keys", 1, 1), token)
+
+
+@pytest.mark.parametrize("named_by", ["property", "module", "module with PKCS12"])
+def test_an_endpoint_with_a_private_authority_needs_its_truststore(named_by, tmp_path):
+    def first_message(options="", *more):
+        module = f'OAuthBearerLoginModule required clientId="ann" clientSecret="{CLIENT_SECRET}" {options};'
+        given = [f"sasl.oauthbearer.token.endpoint.url={provider.url}/token", f"sasl.jaas.config={module}", *more]
+        (tmp_path / "client").write_text("\n".join([*OAUTH, *given]))
+        return assemble(from_file(str(tmp_path / "client"))[0], input).login.dialogue("host").first()
+
+    authority, store = Authority(tmp_path), tmp_path / "trust.p12"
+    certificates = [x509.load_pem_x509_certificate(authority.trust.read_bytes())]
+    store.write_bytes(pkcs12.serialize_key_and_certificates(None, None, None, certificates, Encryption(b"secret")))
+    trust = {
+        "property": ("", f"https.ca.location={authority.trust}"),
+        "module": (f'ssl.truststore.location="{authority.trust}" ssl.truststore.type="PEM"',),
+        "module with PKCS12": (f'ssl.truststore.location="{store}" ssl.truststore.password="secret"',),
+    }
+    with identity_provider(authority.issue("127.0.0.1").pem) as provider:
+        with pytest.raises(Unreachable, match="CERTIFICATE_VERIFY_FAILED") as refusal:
+            first_message()
+        assert "https.ca.location" in refusal.value.hint
+        assert first_message(*trust[named_by]).startswith(b"n,,\1auth=Bearer ey")
 
 
 @pytest.mark.integration

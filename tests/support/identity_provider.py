@@ -1,6 +1,7 @@
 """An OAuth identity provider on loopback. The client id chooses the token: a user's name, or one of `FAULTS`."""
 
 import json
+import ssl
 import time
 from base64 import b64decode
 from contextlib import contextmanager
@@ -36,9 +37,13 @@ class _Handler(BaseHTTPRequestHandler):
 
 
 class IdentityProvider(ThreadingHTTPServer):
-    def __init__(self):
+    def __init__(self, certificate=None):
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.url = f"{'https' if certificate else 'http'}://127.0.0.1:{self.server_port}"
+        if certificate:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(certificate)
+            self.socket = context.wrap_socket(self.socket, server_side=True)
         self.requests = []
         self.is_down = False
         self.rotate()
@@ -64,8 +69,9 @@ class IdentityProvider(ThreadingHTTPServer):
 
 
 @contextmanager
-def identity_provider():
-    with IdentityProvider() as provider:
+def identity_provider(certificate=None):
+    """`certificate`: a PEM file with a certificate and its key, for HTTPS."""
+    with IdentityProvider(certificate) as provider:
         Thread(target=provider.serve_forever, args=(0.02,)).start()
         try:
             yield provider

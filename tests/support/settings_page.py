@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from logctl.engine.config.catalogue import SettingDefinition, broker_settings
+from logctl.engine.config.dynamic_settings import AT_THE_START_ONLY
 from logctl.engine.config.protections import PROTECTIONS
 from logctl.engine.config.settings import CLUSTER_DEFAULTS
 from logctl.engine.controller import group_configs, topic_configs
@@ -99,7 +100,8 @@ def _cluster_defaults() -> Iterable[tuple[str, ...]]:
 
 
 def _broker_row(setting: SettingDefinition) -> tuple[str, ...]:
-    changes = "restart" if setting.read_only else "one broker" if setting.for_one_broker_only else "all brokers"
+    needs_restart = setting.read_only or setting.name in AT_THE_START_ONLY
+    changes = "restart" if needs_restart else "one broker" if setting.for_one_broker_only else "all brokers"
     return f"`{setting.name}`", _default(setting.default), changes, setting.meaning
 
 

@@ -33,6 +33,12 @@ from logctl.wire.schema import Message
 
 UNSET_MS: Final = -1
 """As a lifetime or a renewal: the longest that the cluster allows. As an expiry: at once."""
+_FAILURES: Final = {
+    "DescribeDelegationToken": "cannot list the delegation tokens",
+    "CreateDelegationToken": "cannot create the delegation token",
+    "RenewDelegationToken": "cannot renew the delegation token",
+    "ExpireDelegationToken": "cannot expire the delegation token",
+}
 _HINTS: Final = {
     errors.DELEGATION_TOKEN_AUTH_DISABLED: (
         "to enable delegation tokens, set the same delegation.token.secret.key on all brokers"
@@ -55,11 +61,12 @@ def list_tokens(cluster: Cluster, deadline: Deadline) -> dict[str, DescribedDele
 
 
 def _ask(cluster: Cluster, request: Message, deadline: Deadline) -> Any:
-    need(cluster, API[request.api_key].name, deadline)
+    api = API[request.api_key].name
+    need(cluster, api, deadline)
     response = cluster.ask(request, deadline)
     if response.error_code:
         hint = _HINTS.get(response.error_code, "")
-        raise refusal("cannot list the delegation tokens", response.error_code, hint=hint)
+        raise refusal(_FAILURES[api], response.error_code, hint=hint)
     return response
 
 
@@ -113,7 +120,7 @@ class CreateToken(NamedTuple):
 
 
 class ChangeTokenExpiry(NamedTuple):
-    """`verb`: renew or expire. The token then ends `period_ms` from now."""
+    """`verb`: renew or expire. The token then ends `period_ms` from now, or earlier at a limit of the cluster."""
 
     verb: str
     token_id: str
@@ -132,7 +139,7 @@ class ChangeTokenExpiry(NamedTuple):
             raise _unknown(self.token_id)
         title = f"{self.verb} delegation token {self.token_id} of {seen['owner']}"
         if self.period_ms != UNSET_MS:
-            title += f": the token expires in {duration_text(self.period_ms)}"
+            title += f": the token expires in at most {duration_text(self.period_ms)}"
         risk = Risk.DESTRUCTIVE if self.verb == "expire" else Risk.SAFE
         before = {"owner": seen["owner"]}
         after = None if (self.verb, self.period_ms) == ("expire", UNSET_MS) else before

@@ -56,7 +56,12 @@ def create(
         tuple[str, ...], Argument("A principal besides the owner that may renew and expire the token.", "PRINCIPAL")
     ] = (),
     lifetime: Annotated[
-        str | None, Argument("Maximum lifetime of the token, including renewals, such as 12h or 7d.", "DURATION")
+        str | None,
+        Argument(
+            "Maximum lifetime of the delegation token, including renewals, such as 12h. Default and limit: the "
+            "brokers' delegation.token.max.lifetime.ms.",
+            "DURATION",
+        ),
     ] = None,
     mechanism: Annotated[
         Literal["SCRAM-SHA-256", "SCRAM-SHA-512"],
@@ -78,7 +83,11 @@ def renew(
     *,
     period: Annotated[
         str | None,
-        Argument("Keep the token valid for this long from now. Default: delegation.token.expiry.time.ms.", "DURATION"),
+        Argument(
+            "Keep the delegation token valid for this long from now. Default and limit: the brokers' "
+            "delegation.token.expiry.time.ms.",
+            "DURATION",
+        ),
     ] = None,
 ) -> Operation:
     """Extend the expiry time of a delegation token, up to its maximum lifetime.
@@ -95,7 +104,12 @@ def expire(
     token: TokenId,
     *,
     after: Annotated[
-        str | None, Argument("Expire the delegation token after this duration. Default: immediately.", "DURATION")
+        str | None,
+        Argument(
+            "Expire the delegation token after this duration, even if that is later than its present expiry. "
+            "Default: immediately.",
+            "DURATION",
+        ),
     ] = None,
 ) -> Operation:
     """Expire a delegation token. Connections that already logged in with the token stay open.

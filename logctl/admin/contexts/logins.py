@@ -21,6 +21,7 @@ from logctl.security.secrets import Secret
 if TYPE_CHECKING:
     from logctl.admin.contexts.properties import MergedProperties
     from logctl.security.sasl.oauth import TokenSource
+    from logctl.security.tls import Store
 
 _JAAS: Final = "sasl.jaas.config"
 TOKEN_COMMAND: Final = "logctl.oauth.token.command"
@@ -130,7 +131,7 @@ def _token_source(given: LoginProperties) -> TokenSource:
             given.text("sasl.oauthbearer.client.credentials.client.id", "clientId"),
             given.secret("sasl.oauthbearer.client.credentials.client.secret", "clientSecret") or Secret(""),
             given.text("sasl.oauthbearer.scope", "scope"),
-            given.text("https.ca.location"),
+            _endpoint_truststore(given),
         )
     command = given.values[TOKEN_COMMAND]
     if command.is_from_file:
@@ -140,6 +141,18 @@ def _token_source(given: LoginProperties) -> TokenSource:
             f"give {TOKEN_COMMAND} with -X, or in a context",
         )
     return from_command(given.text(TOKEN_COMMAND))
+
+
+def _endpoint_truststore(given: LoginProperties) -> Store | None:
+    from logctl.security.tls import Store
+
+    name, location, password = "https.ca.location", "ssl.truststore.location", "ssl.truststore.password"
+    if not (path := given.text(name, location)):
+        return None
+    if path == given.values.text(name):
+        return Store(name, path)
+    secret = resolve(given.options[password], f"{_JAAS}: {password}", given.ask) if password in given.options else None
+    return Store(f"{_JAAS}: {location}", path, password=secret)
 
 
 def _msk_iam(given: LoginProperties) -> SaslLogin:

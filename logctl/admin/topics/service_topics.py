@@ -105,11 +105,11 @@ def _harms(plan: Plan) -> Iterator[tuple[str, str]]:
     """Topics, each with a template for the fields of ServiceContent."""
     for step in plan.steps:
         if step.action == "topic.delete":
-            yield step.arguments["name"], "{loss}"
+            yield step.arguments["name"], "if the topic is deleted, {loss}"
         elif step.action == "log.trim":
-            yield from ((topic, "{loss}") for topic, *_ in step.arguments["cuts"])
+            yield from ((topic, "if its records are deleted, {loss}") for topic, *_ in step.arguments["cuts"])
         elif step.action == "topic.add_partitions":
-            yield step.arguments["name"], "{growth}"
+            yield step.arguments["name"], "adding partitions is harmful: {growth}"
     for resource, before, after in plan.changes:
         if resource.kind == "topic" and before is not None and after is not None:
             old, new = ((state.get("configs") or {}).get(_POLICY) for state in (before, after))

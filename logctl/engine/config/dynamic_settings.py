@@ -21,8 +21,13 @@ from logctl.wire import errors
 from logctl.wire.errors import WireError
 
 ALL_BROKERS: Final = ""
-_AT_THE_START_ONLY: Final = frozenset(
-    {"listeners", "listener.security.protocol.map", "sasl.kerberos.principal.to.local.rules"}
+AT_THE_START_ONLY: Final = frozenset(
+    {
+        "listeners",
+        "listener.security.protocol.map",
+        "sasl.kerberos.principal.to.local.rules",
+        "sasl.kerberos.service.name",
+    }
 )
 """Apache changes these while it runs; this node reads them at its start only."""
 
@@ -68,7 +73,7 @@ def _check_one(broker: str, name: str, text: str) -> None:
 def _objection(setting: SettingDefinition, broker: str, name: str) -> str:
     per_listener = name != setting.name
     reads_files = per_listener and PrefixedName.of(name).mechanism in ("GSSAPI", "OAUTHBEARER")
-    if setting.read_only or reads_files or setting.name in _AT_THE_START_ONLY:
+    if setting.read_only or reads_files or setting.name in AT_THE_START_ONLY:
         return "can be changed in the settings file only, with a restart"
     if setting.for_one_broker_only:
         if broker == ALL_BROKERS:

@@ -79,13 +79,16 @@ class CoordinatorInvariants:
 def _transactions_difference(live: Any, replayed: Any) -> list[str]:
     was, now = _states(live), _states(replayed)
     names = [name for name in sorted(was.keys() | now.keys()) if was.get(name) != now.get(name)]
-    return [f"{name} is {was.get(name)} in memory, but {now.get(name)} after replay" for name in names]
+    return [
+        f"transactional id {name} is {was.get(name, 'absent')} in memory, but {now.get(name, 'absent')} after replay"
+        for name in names
+    ]
 
 
-def _states(shard: Any) -> dict[str, tuple[Any, ...]]:
+def _states(shard: Any) -> dict[str, dict[str, Any]]:
     """Records have the fields about versions and rotated producer ids from transaction.version 1 on."""
     fields = _STORED + (_TAGGED if shard._feature_level() else ())
     return {
-        name: (*(getattr(transaction, field) for field in fields), name in shard.unfinished)
+        name: {field: getattr(transaction, field) for field in fields} | {"unfinished": name in shard.unfinished}
         for name, transaction in shard.transactions.items()
     }

@@ -39,6 +39,10 @@ class ProviderKeys:
         self._read_s = 0.0
         self._read()
 
+    @property
+    def were_never_read(self) -> bool:
+        return bool(self.failure) and not self._keys
+
     def find(self, key_id: object) -> jwk.Key | None:
         """A token without a key id means the only key."""
         found = [key for key in self._keys if key_id in (None, key.kid)]

@@ -23,11 +23,17 @@ from logctl.files.text import read_text, reason
 from logctl.security.http_json import HttpRefusal, basic_authorization, provider_location
 from logctl.security.sasl.client import SingleMessage
 from logctl.security.secrets import Secret
+from logctl.security.tls import Store
 
 TokenSource = Callable[[], str]
 """Gets a new token. Raises LogctlError."""
 
 ENDPOINT: Final = "sasl.oauthbearer.token.endpoint.url"
+_UNTRUSTED: Final = "CERTIFICATE_VERIFY_FAILED"
+_TRUST_HINT: Final = (
+    "to trust the OAuth token endpoint's certificate authority, set https.ca.location in a client, or the environment "
+    "variable SSL_CERT_FILE of a node; the certificate must name the endpoint's host"
+)
 _TOKEN: Final = re.compile(r"[\w.~+/-]+=*", re.ASCII)
 _KEPT_SHARE: Final = 0.75
 _OPAQUE_LIFETIME_S: Final = 60
@@ -84,9 +90,9 @@ def _unverified_claims(token: str) -> dict[str, Any]:
         return {}
 
 
-def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, ca_file: str = "") -> TokenSource:
+def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, truststore: Store | None = None) -> TokenSource:
     """Tokens by the client credentials grant (RFC 6749, section 4.4), or from a file: URL. Raises UsageError."""
-    endpoint = provider_location(url, ENDPOINT, ca_file)
+    endpoint = provider_location(url, ENDPOINT, truststore)
     if isinstance(endpoint, str):
         return lambda: _from_file(endpoint)
     if not client_id or not secret:
@@ -99,13 +105,16 @@ def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, ca_file:
         try:
             return str(endpoint.request(headers, body=form).get("access_token") or "")
         except HttpRefusal as status:
+            if status.is_temporary:
+                problem = f"the OAuth token endpoint {url} is unavailable: {status}"
+                raise Unreachable(problem, "check the identity provider, and try the login again later") from None
             raise AccessDenied(
                 f"the OAuth token endpoint {url} refuses client {client_id!r}: {status}",
                 "check the OAuth client id, client secret and scope",
             ) from None
         except ValueError as error:
             problem = f"the OAuth token endpoint {url} did not return a token: {error}"
-            raise Unreachable(problem, f"check {ENDPOINT}") from None
+            raise Unreachable(problem, _TRUST_HINT if _UNTRUSTED in str(error) else f"check {ENDPOINT}") from None
 
     return fetch
 

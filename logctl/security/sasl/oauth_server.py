@@ -39,7 +39,7 @@ class JwtValidator(NamedTuple):
         try:
             claims = dict(jwt.decode(token, self._key_of, registry=_SIGNATURES).claims)
         except (JoseError, AttributeError, LookupError, RecursionError, TypeError, ValueError):
-            raise LoginFailed("the token is not a JWT with a valid signature") from None
+            raise LoginFailed("the OAuth token is not a JWT with a valid signature") from None
         self._check_claims(claims, now_ms)
         user = claims.get(self.subject_claim)
         if not isinstance(user, str) or not user.strip() or not user.isprintable():
@@ -56,12 +56,15 @@ class JwtValidator(NamedTuple):
         try:
             registry.validate({name: claims[name] for name in (*required, "nbf") if name in claims})
         except ClaimError as error:
-            raise LoginFailed(f"the token {_WRONG_CLAIM.get(error.claim, 'has no issuer and no audience')}") from None
+            problem = _WRONG_CLAIM.get(error.claim, "has no issuer and no audience")
+            raise LoginFailed(f"the OAuth token {problem}") from None
 
     def _key_of(self, token: Any) -> jwk.Key:
         key = self.keys.find(token.headers().get("kid"))
+        if key is None and self.keys.were_never_read:
+            raise LoginFailed("the broker could not read the identity provider's key set (JWKS); see the broker's log")
         if key is None:
-            raise LoginFailed("the token is signed with a key that is not in the identity provider's key set (JWKS)")
+            raise LoginFailed("the OAuth token names a key that is not in the identity provider's key set (JWKS)")
         return key
 
 
