@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import IO, Final
 
 from logctl.errors import UsageError
+from logctl.files.input_clock import waiting_for_input
 
 SETTINGS_MAX_BYTES: Final = 1 << 20
 """Properties, server files, JAAS files, secrets and tokens."""
@@ -31,19 +32,21 @@ def read_stream(file: IO[bytes], source: str, max_bytes: int) -> bytes:
     with suppress(OSError):  # a stream without a descriptor
         check_size(os.fstat(file.fileno()).st_size, source, max_bytes)
     chunks, size_bytes = [], 0
-    while chunk := file.read(_CHUNK_BYTES):
-        size_bytes += len(chunk)
-        check_size(size_bytes, source, max_bytes)
-        chunks.append(chunk)
-        if len(chunk) < _CHUNK_BYTES:  # the end; a terminal would wait for a second Ctrl-D
-            break
+    with waiting_for_input():
+        while chunk := file.read(_CHUNK_BYTES):
+            size_bytes += len(chunk)
+            check_size(size_bytes, source, max_bytes)
+            chunks.append(chunk)
+            if len(chunk) < _CHUNK_BYTES:  # the end; a terminal would wait for a second Ctrl-D
+                break
     return b"".join(chunks)
 
 
 def check_size(size_bytes: int, source: str, max_bytes: int) -> None:
     """Raises UsageError."""
     if size_bytes > max_bytes:
+        limit = f"{max_bytes >> 20} MiB" if max_bytes >> 20 else f"{max_bytes >> 10} KiB"
         raise UsageError(
-            f"{source} is larger than {max_bytes >> 20} MiB, the most that logctl reads from this input",
+            f"{source} is larger than {limit}, the most that logctl reads from this input",
             f"check that {source} is the input that you meant to give",
         )

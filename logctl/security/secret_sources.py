@@ -100,7 +100,7 @@ def from_file(path: str, purpose: str, *, private: bool = True) -> str:
         with open(path, "rb") as file:
             if private:
                 refuse_open_to_others(path, os.fstat(file.fileno()), purpose)
-            data = read_stream(file, f"{purpose}: {path}", SETTINGS_MAX_BYTES)
+            data = read_stream(file, f"the secret's file {path}", SETTINGS_MAX_BYTES)
     except OSError as error:
         raise UsageError(f"{purpose}: {path} cannot be read: {(error.strerror or str(error)).lower()}") from None
     try:

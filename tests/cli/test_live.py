@@ -118,6 +118,16 @@ def test_ctrl_c_just_before_a_wait_for_input_ends_it_as_one_during_the_wait() ->
         os.close(writing)
 
 
+def test_records_are_read_from_a_named_pipe(logctl: Logctl, topic: str, bootstrap: str, tmp_path: Path) -> None:
+    """Opening the pipe only to check it would take the writer's data."""
+    os.mkfifo(pipe := tmp_path / "pipe")
+    for words in (("produce", topic, str(pipe)), ("verify", topic, "--sent", str(pipe))):
+        with running(bootstrap, "record", *words) as reader:
+            pipe.write_bytes(b"a\nb\n")
+            assert reader.wait(30) == 0
+    assert logctl("record", "consume", topic).out == "a\nb\n"
+
+
 def test_ctrl_c_during_a_long_input_reports_exactly_what_was_acknowledged(
     logctl: Logctl, topic: str, bootstrap: str, tmp_path: Path
 ) -> None:

@@ -14,6 +14,7 @@ from logctl.admin.access.users import (
     refuse_unreadable,
     typed_password,
 )
+from logctl.files.input_clock import waiting_for_input
 from logctl.files.sizes import SETTINGS_MAX_BYTES
 
 if TYPE_CHECKING:
@@ -49,8 +50,11 @@ class UserRequest(NamedTuple):
 
         if self.password == ASK:
             return typed_password(session.front_end.ask_new(f"password of user {self.name}"))
+        if self.password == STDIN and sys.stdin.isatty():
+            session.front_end.warn("the terminal shows the password as you type; omit --password for a hidden prompt")
+            with waiting_for_input():
+                return typed_password(sys.stdin.readline().partition("\n")[0])
         if self.password == STDIN:
-            typed = sys.stdin.readline() if sys.stdin.isatty() else read_text(STDIN, max_bytes=SETTINGS_MAX_BYTES)
-            return typed_password(typed.partition("\n")[0])
+            return typed_password(read_text(STDIN, max_bytes=SETTINGS_MAX_BYTES).partition("\n")[0])
         refuse_unreadable(self.name, self.password)
         return self.password

@@ -13,6 +13,7 @@ from logctl.admin.contexts.target import Approach, ClusterTarget, approach, refu
 from logctl.client.deadline import Deadline
 from logctl.client.link import Address
 from logctl.client.routing import Cluster
+from logctl.files.input_clock import clock_s
 
 __all__ = ["ClusterTarget", "FrontEnd", "Session", "open_session"]
 
@@ -79,7 +80,7 @@ class Session(NamedTuple):
 
     def renewed(self) -> Session:
         """The same, with all the time there was at first."""
-        return self._replace(deadline=Deadline(self.timeout_s))
+        return self._replace(deadline=Deadline(self.timeout_s, clock_s))
 
 
 def open_session(
@@ -103,9 +104,8 @@ def session_with(
     context = found.context
     with found.client() as client:
         client.on_throttle = front_end.on_throttle
-        session = Session(
-            Cluster(client), Deadline(timeout_s), timeout_s, target=target, approach=found, front_end=front_end
-        )
+        deadline = Deadline(timeout_s, clock_s)
+        session = Session(Cluster(client), deadline, timeout_s, target=target, approach=found, front_end=front_end)
         session.cluster.opened_with = target, found
         session.cluster.ask_operator = front_end.ask
         session.cluster.warn_operator = cache(front_end.warn)  # each warning once

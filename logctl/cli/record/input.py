@@ -10,9 +10,10 @@ from __future__ import annotations
 import os
 import select
 import signal
+import stat
 import sys
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Final
 
 from logctl.cli.shell.output import warn
@@ -112,7 +113,7 @@ def lines(
     end, unless it was Ctrl-C that cut it off. `document`: the lines are a text to be understood, and not payloads; so
     it is read by its byte order mark. Raises UsageError for a line beyond any record's size."""
     parts: list[bytes] = []
-    size_bytes = 0
+    size_bytes, number = 0, 1
     cutter = (Documents if document else Payloads)(name, warn)
     for chunk in chunks(descriptor, interrupts):
         if chunk is None:
@@ -121,18 +122,23 @@ def lines(
         *whole, rest = cutter.feed(chunk).split(b"\n")
         if whole:
             whole[0] = b"".join([*parts, whole[0]])
-            parts, size_bytes = [], 0
+            _check_line(len(whole[0]), number, name)  # the other lines are shorter than a chunk
+            parts, size_bytes, number = [], 0, number + len(whole)
             yield whole
         parts.append(rest)
         size_bytes += len(rest)
-        if size_bytes > LINE_LIMIT_BYTES:
-            raise UsageError(
-                f"a line of the input is longer than {LINE_LIMIT_BYTES >> 20} MiB",
-                "use --raw to send the whole input as the value of one record",
-            )
+        _check_line(size_bytes, number, name)
     last = b"".join(parts)
     if last and not interrupts.pending:
         yield [last]
+
+
+def _check_line(size_bytes: int, number: int, name: str) -> None:
+    if size_bytes > LINE_LIMIT_BYTES:
+        raise UsageError(
+            f"line {number} of {name} is longer than {LINE_LIMIT_BYTES >> 20} MiB",
+            "write one record per line; `logctl record produce --raw` sends a whole file as the value of one record",
+        )
 
 
 @contextmanager
@@ -155,15 +161,18 @@ def opened(name: str) -> Iterator[int]:
 def check(names: Iterable[str]) -> None:
     """Can all of them be opened? Raises UsageError before anything is sent."""
     for name in names:
+        with suppress(OSError):
+            if stat.S_ISFIFO(os.stat(name).st_mode) and os.access(name, os.R_OK):
+                continue  # closing a named pipe would discard the writer's data
         with opened(name):
             pass
 
 
-def whole(descriptor: int, interrupts: Interrupts) -> bytes:
+def whole(descriptor: int, interrupts: Interrupts, name: str) -> bytes:
     """All of the input; nothing when Ctrl-C came first. Raises UsageError for more than any record's size."""
-    check_size(os.fstat(descriptor).st_size, "the input of --raw", ARTIFACT_MAX_BYTES)
+    check_size(os.fstat(descriptor).st_size, name, ARTIFACT_MAX_BYTES)
     read = bytearray()
     for chunk in filter(None, chunks(descriptor, interrupts)):
         read += chunk
-        check_size(len(read), "the input of --raw", ARTIFACT_MAX_BYTES)
+        check_size(len(read), name, ARTIFACT_MAX_BYTES)
     return b"" if interrupts.pending else bytes(read)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
@@ -15,7 +16,7 @@ from logctl.cli.shell.exits import Exit
 from logctl.cli.shell.throttling import announcer
 from logctl.client.producer import ProduceOptions, Producer, Tally
 from logctl.errors import LogctlError, OperationFailed, PartialFailure, UsageError
-from logctl.files.text import source_name
+from logctl.files.text import STDIN, source_name
 
 
 class InputStopped(Exception):
@@ -47,7 +48,7 @@ class Source(NamedTuple):
                 first = number
                 if self.whole:
                     number += 1
-                    value = intake.whole(descriptor, interrupts)
+                    value = intake.whole(descriptor, interrupts, source_name(name))
                     meter.read_bytes += len(value)
                     if not interrupts.pending:
                         yield [(self._whole(value, name), number)]
@@ -135,6 +136,7 @@ def progress_of(session: Session, producer: Producer) -> output.Progress:
 
 def feed(producer: Producer, source: Source, interrupts: intake.Interrupts, progress: output.Progress) -> None:
     meter = intake.Meter(source.files)
+    is_typed = STDIN in source.files and sys.stdin.isatty()  # a progress line would overwrite the typed text
     for records in source.records(interrupts, meter):
         if records is None:
             producer.flush()
@@ -144,7 +146,7 @@ def feed(producer: Producer, source: Source, interrupts: intake.Interrupts, prog
         else:
             for (record, named), line in records:
                 producer.add(record, line, source.partition if source.partition is not None else named)
-        if progress.due():
+        if not is_typed and progress.due():
             tally = producer.tally
             rate = tally.acknowledged / progress.elapsed_s
             read = "" if meter.share is None else f", {meter.share:.0%} of the input read"

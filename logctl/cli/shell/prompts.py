@@ -6,16 +6,20 @@ import os
 import sys
 from functools import cache
 
-from logctl.cli.shell.signals import interruptible_reads
+from logctl.cli.shell.signals import interruptible_reads, termination_as_interrupt
 from logctl.errors import UsageError
+from logctl.files.input_clock import waiting_for_input
 
 
 def ask_line(prompt: str) -> str:
     """Write the prompt to stderr, and return the next line of stdin without the blanks around it."""
-    with interruptible_reads():
+    with interruptible_reads(), waiting_for_input():
         sys.stderr.write(prompt)
         sys.stderr.flush()
-        return sys.stdin.readline().strip()
+        line = sys.stdin.readline()
+    if not line.endswith("\n"):  # Ctrl-D
+        print(file=sys.stderr)
+    return line.strip()
 
 
 @cache
@@ -24,10 +28,7 @@ def ask_unseen(purpose: str) -> str:
     terminal itself is read. Raises UsageError where there is none."""
     if not (sys.stderr.isatty() and _has_terminal()):
         raise UsageError(f"{purpose}: there is no terminal in which to ask for this secret")
-    import getpass
-
-    with interruptible_reads():
-        return getpass.getpass(f"{purpose} (not shown): ")
+    return _read_unseen(f"{purpose} (not shown): ", purpose)
 
 
 def choose_unseen(purpose: str) -> str:
@@ -37,16 +38,25 @@ def choose_unseen(purpose: str) -> str:
             f"the {purpose} is needed, and there is no terminal for the prompt",
             "give the password's source: --password env:NAME, file:PATH, or '-' for stdin",
         )
+    first = _read_unseen(f"{purpose}: ", purpose)
+    if _read_unseen(f"{purpose} again: ", purpose) != first:
+        raise UsageError("the passwords do not match; nothing was changed")
+    return first
+
+
+def _read_unseen(prompt: str, purpose: str) -> str:
+    """The terminal's echo is restored also after SIGTERM. Raises UsageError."""
     from getpass import getpass
 
     try:
-        with interruptible_reads():
-            first = getpass(f"{purpose}: ", sys.stderr)
-            if getpass(f"{purpose} again: ", sys.stderr) != first:
-                raise UsageError("the passwords do not match; nothing was changed")
-    except EOFError:
-        raise UsageError(f"the {purpose} was not given; nothing was changed") from None
-    return first
+        with termination_as_interrupt(), interruptible_reads(), waiting_for_input():
+            return getpass(prompt, sys.stderr)
+    except (EOFError, UnicodeDecodeError, KeyboardInterrupt) as error:
+        print(file=sys.stderr)  # getpass ends the prompt's line only after an answer
+        if isinstance(error, KeyboardInterrupt):
+            raise
+        problem = "was not given" if isinstance(error, EOFError) else "is not valid text in the terminal's encoding"
+        raise UsageError(f"the secret {problem} at the prompt '{purpose}'") from None
 
 
 def _has_terminal() -> bool:
