@@ -113,7 +113,7 @@ class Node:
         self.stop()
 
     def __repr__(self) -> str:
-        return f"<logctl node at {self.bootstrap_servers}>" if self._runner else "<logctl node, not running>"
+        return f"<logctl node at {self.bootstrap_servers}>" if self._runner else "<embedded logctl node, not running>"
 
     # -- what a test needs ---------------------------------------------------------------------------------------------
 

@@ -42,7 +42,7 @@ def _deletions(cluster: Cluster, topics: list[str]) -> tuple[str, ...]:
     lines = [f"topic {name} {sizes[name]}; {readers.get(name, without_readers)}" for name in topics[:_TOPICS_SHOWN]]
     if rest := topics[_TOPICS_SHOWN:]:
         read_count = sum(name in readers for name in rest)
-        lines.append(f"and {counted(len(rest), 'more affected topic')}, {read_count:,} of them read by consumer groups")
+        lines.append(f"{counted(len(rest), 'more topic')} to delete, {read_count:,} of them read by consumer groups")
     return tuple(lines)
 
 
@@ -79,4 +79,4 @@ def _read_by(readers: Sequence[TopicReader]) -> str:
 
 
 def _why(failures: Sequence[LogctlError]) -> str:
-    return "not permitted" if any(isinstance(error, AccessDenied) for error in failures) else "not reported"
+    return "you lack permission" if any(isinstance(error, AccessDenied) for error in failures) else "not reported"

@@ -63,7 +63,7 @@ def local_retention_impact(plan: Plan, cluster: Cluster) -> list[str]:
             continue
         effect = f"up to {size_text(moved)} are deleted locally, in whole segments, after upload to remote storage"
         held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk, not counting replication"
-        lines.append(f"{held}; {effect if moved else 'nothing is deleted locally now'}")
+        lines.append(f"{held}; with the new local retention, {effect if moved else 'nothing is deleted locally yet'}")
     return lines
 
 
@@ -84,11 +84,12 @@ def remote_loss_impact(plan: Plan, cluster: Cluster, deadline: Deadline) -> list
     lines = [_remote_loss_line(cluster, tier, deadline) for tier in tiered[:_TOPICS_SHOWN]]
     if rest := tiered[_TOPICS_SHOWN:]:
         together = rest[0]._replace(partitions=tuple(partition for tier in rest for partition in tier.partitions))
-        lines.append(f"and {remote_only_text(together)} of {counted(len(rest), 'more topic')}")
+        lost = f"{remote_only_text(together)} of {counted(len(rest), 'more topic')}"
+        lines.append(f"disabling tiered storage also loses {lost}")
     if any(one.shortest is None for tier in tiered for one in tier.partitions):
         lines.append(
-            "some followers do not report where their local log starts; without remote storage, more records are "
-            "lost if a follower with a shorter local log becomes the leader"
+            "some followers do not report where their local log starts, so disabling tiered storage may lose more "
+            "records than estimated if a follower with a shorter local log becomes the leader"
         )
     return lines
 
@@ -103,8 +104,9 @@ def remote_only_text(tier: TopicTier) -> str:
 
 def _remote_loss_line(cluster: Cluster, tier: TopicTier, deadline: Deadline) -> str:
     if tier.total("remote_only_records") == 0:
-        return f"topic {tier.name} loses no record now: all its records are also on the brokers' disks"
-    line = f"topic {tier.name} loses {remote_only_text(tier)}, which some replicas have only in remote storage"
+        return f"if tiered storage is disabled now, topic {tier.name} loses no record: all are on the brokers' disks"
+    line = f"if tiered storage is disabled, topic {tier.name} loses {remote_only_text(tier)}"
+    line += ", which some replicas have only in remote storage"
     if tier.total("remote_only_records") is None:
         return line
     cuts = {one.place: _Cut(0, 0, one.start_offset or 0, one.local_start_offset or 0) for one in tier.partitions}

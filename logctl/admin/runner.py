@@ -209,7 +209,8 @@ def take_up(session: Session, plan: Plan, source: str, origin: Origin = UNNAMED,
     for number in left.steps:
         if secrets_missing(plan.steps[number].arguments):
             raise UsageError(
-                f"{source}: steps[{number}] needs a secret, which plans never store: {plan.steps[number].sentence}",
+                f"{source}: steps[{number}] needs a secret, which plans never store; "
+                f"that step would {plan.steps[number].sentence}",
                 "saved plans hold no secrets: repeat the command that created the plan, and give the secret there",
             )
     return ChangeRun(session, plan, origin, left)

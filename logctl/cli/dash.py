@@ -129,7 +129,7 @@ def dash_command(
     _check_terminal()
     if (replay or demo) and (context or bootstrap or command_config):
         raise UsageError(
-            "--replay and --demo do not connect to an existing cluster", "leave out -C, -b and --command-config"
+            "--replay and --demo cannot be combined with connection options", "leave out -C, -b and --command-config"
         )
     if replay is not None:
         if demo or record:

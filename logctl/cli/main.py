@@ -65,7 +65,7 @@ HEADINGS: Final = {
     "Schemas and connectors": ("schema", "connector"),
     "Partitions and storage": ("partition", "reassign", "logdir", "compact", "tier"),
     "Security and quotas": ("user", "token", "acl", "quota", "tls"),
-    "Automate and review changes": ("playbook", "state", "audit"),
+    "Playbooks, state files and the audit journal": ("playbook", "state", "audit"),
     "Set up logctl": ("context", "completion", "apache"),
 }
 """Heading in `logctl --help` -> the commands below it."""

@@ -34,7 +34,7 @@ def observe_command(
     command_config: CommandConfig = None,
     record: Annotated[
         Path | None,
-        typer.Option("--record", metavar="FILE", help="File to write the recording to; must not exist yet."),
+        typer.Option("--record", metavar="FILE", help="File to record the dashboard's data to; must not exist yet."),
     ] = None,
     every: Annotated[
         str,

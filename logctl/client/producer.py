@@ -476,7 +476,7 @@ class Producer:
         for lane, batch in flight.loads:
             answer = answers.get(lane.number)
             if answer is None:
-                self._refused(lane, batch, "the broker's produce response has no result for the record's partition")
+                self._refused(lane, batch, f"write unconfirmed: the produce response omits partition {lane.number}")
             else:
                 self._settle_one(lane, batch, answer)
 

@@ -187,7 +187,10 @@ class TransactionalProducer:
             for topic in found:
                 is_gone = topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION
                 if is_gone or (not topic.error_code and topic.topic_id != self._topic_ids[topic.name]):
-                    raise OperationFailed(f"topic {topic.name} was deleted during the transaction, with its records")
+                    raise OperationFailed(
+                        f"topic {topic.name} was deleted during the transaction, "
+                        "so the transaction's records in that topic are lost"
+                    )
         except LogctlError as error:
             raise self.fail(error) from error
 

@@ -50,7 +50,7 @@ class ProcessLog:
         before, count = self._counts.get(kind, (second, 0))
         if before != second:
             if count > LINES_PER_SECOND:
-                left_out = f"{count - LINES_PER_SECOND} more '{kind}' log entries were left out"
+                left_out = f"{count - LINES_PER_SECOND} more log entries of the kind '{kind}' were left out"
                 self._write(second, kind, f"{left_out} (the limit is {LINES_PER_SECOND} per second)", {})
             count = 0
         self._counts[kind] = second, count + 1

@@ -162,15 +162,16 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
     exclude = "or leave the group out with `logctl mirror run --exclude-group`"
     reasons = {
         GroupVerdict.FOREIGN_OFFSET: (
-            "the committed offsets on the target cluster were not written by the mirror",
+            "the committed offsets on the target cluster were written by a client other than this mirror",
             "to continue from the source cluster's offsets, delete the group on the target cluster with "
             "`logctl group delete`",
         ),
         GroupVerdict.NOT_TRANSLATED: (
             "the committed offsets on the source cluster cannot be translated to target offsets",
-            "`logctl mirror groups` shows the untranslatable offsets as not_translated; "
-            "copying of a partition may have stopped, or an earlier mirror was deleted; "
-            "let the group consume further, or delete these offsets on the source cluster",
+            "for a group that `logctl mirror groups` shows as not_translated: "
+            "if copying of a partition has stopped, fix that stop; "
+            "if an earlier mirror was deleted, let the group consume further; "
+            "as a last resort, delete the group's untranslatable offsets on the source cluster",
         ),
     }
     problems = []

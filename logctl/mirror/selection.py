@@ -37,7 +37,10 @@ def skip_reason(definition: MirrorDefinition, topic: str) -> str | None:
     if is_never_copied(topic):
         return "the topic is internal, and its records are valid on one cluster only"
     if definition.has_prefix and f".{definition.target_alias}." in f".{topic}":
-        return f"the name marks the topic as a copy from {definition.target_alias}; copying it back would be a loop"
+        return (
+            f"the topic's name marks it as mirrored from the target cluster (alias {definition.target_alias}); "
+            "copying it back would be a loop"
+        )
     if topic not in definition.topics:
         if _MIRROR_MAKER_TOPIC.fullmatch(topic):
             return "the topic holds a mirror's heartbeats, checkpoints or state; to copy it, name it with --topic"

@@ -169,7 +169,9 @@ class _TopicPlanner:
             if reason := skip_reason(definition, name):
                 plan.skipped[name] = reason
             elif other is not None and (other.has_prefix or definition.has_prefix):
-                plan.skipped[name] = f"mirror {other.name} copied the topic from the target; copying it back would loop"
+                plan.skipped[name] = (
+                    f"mirror {other.name} copied the topic in the opposite direction; copying it back would loop"
+                )
             elif topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
                 missing.append(name)
             elif topic.error_code == errors.TOPIC_AUTHORIZATION_FAILED:
@@ -195,9 +197,9 @@ class _TopicPlanner:
             if name in made_by:
                 plan.problems.append(
                     f"topic {name} is not copied: mirror {made_by[name]} created it with --prefix, and such a mirror "
-                    "cannot be reversed, so records written after that mirror's failover stay on the source; leave "
-                    f"the topic out with --exclude, or delete mirror {made_by[name]} on the source and copy the whole "
-                    "topic without --prefix"
+                    "cannot be reversed, so records written after that mirror's failover stay on the cluster that it "
+                    f"copied to; leave the topic out with --exclude, or delete mirror {made_by[name]} on that cluster "
+                    "and copy the whole topic without --prefix"
                 )
             elif name in self._definition.topics:
                 plan.problems.append(f"topic {name} is not copied: {reason}")

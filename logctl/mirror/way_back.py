@@ -126,8 +126,8 @@ def records_left_out(partition: TopicPartition, first: CopyPosition) -> Partitio
     return PartitionStop(
         StopCause.RECORDS_LEFT_OUT,
         f"on the source, partition {number} of {topic} has up to {records:,} record{'s' * (records > 1)} within "
-        f"offsets {start} to {end - 1} that the target lacks, after a `mirror resume` of an earlier mirror; this "
-        f"mirror starts after these records, at offset {first.source_offset}",
+        f"offsets {start} to {end - 1} that the target lacks (a difference accepted with `mirror resume` for an "
+        f"earlier mirror); this mirror would leave them out, because it starts at source offset {first.source_offset}",
         f"for a complete copy, stop the mirror and delete topic {topic} on the target cluster, with any records that "
         f"only the target has; or run `logctl mirror resume {topic}` to continue without the missing records within "
         f"source offsets {start} to {end - 1}",

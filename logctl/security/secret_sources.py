@@ -124,7 +124,8 @@ def _from_keyring(place: str, purpose: str) -> str:
     service, slash, user = place.rpartition("/")
     if not slash or not service or not user:
         raise UsageError(
-            f"{purpose}: keyring:{place} does not name an entry", "write the secret's source as keyring:SERVICE/USER"
+            f"{purpose}: keyring:{place} does not have the form keyring:SERVICE/USER",
+            "write the secret's source as keyring:SERVICE/USER",
         )
     try:
         import keyring

@@ -52,7 +52,7 @@ class Secret:
         return self
 
     def __reduce__(self) -> NoReturn:
-        raise TypeError("a secret cannot be serialized")
+        raise TypeError("a Secret object (such as a password) cannot be serialized with pickle or YAML")
 
 
 def concealed(value: Any) -> Any:

@@ -105,13 +105,13 @@ class _ServiceMonitor:
     def obstacle(self) -> str:
         described, own = self._service.description, self._service.metrics
         if described.state == "stopping":
-            return f"service {described.name} is stopping"
+            return f"service '{described.name}' is stopping"
         if self._cluster_error:
-            return f"service {described.name} cannot use its cluster: {self._cluster_error}"
+            return f"service '{described.name}' cannot use its cluster: {self._cluster_error}"
         if described.state != "running":
-            return f"service {described.name} is starting{f': {described.problem}' if described.problem else ''}"
+            return f"service '{described.name}' is starting{f': {described.problem}' if described.problem else ''}"
         obstacle = "" if own is None else own.fault() or own.obstacle()
-        return obstacle and f"service {described.name} cannot work: {obstacle}"
+        return obstacle and f"service '{described.name}' cannot work: {obstacle}"
 
     def collect(self) -> Iterator[Family]:
         if (own := self._service.metrics) is not None:

@@ -114,7 +114,7 @@ class Service:
                 logged_s = time.monotonic()
                 self.log("waiting", f"Waiting for the cluster: {cause}")
             self.stopping.wait(_PAUSE_S)
-        raise Cancelled(f"service {self.name} was stopped while it waited for the cluster")
+        raise Cancelled(f"service '{self.name}' was stopped while it waited for the cluster")
 
     def cluster_metadata(self) -> Metadata:
         """One attempt of `wait_for_cluster`. Also raises Unreachable and DeadlineExceeded."""
@@ -129,7 +129,8 @@ class Service:
         expected = self._description.cluster_id or self._setup.expected_cluster_id
         if expected and cluster_id != expected:
             raise Declined(
-                f"service {self.name} expects cluster {expected}, but {self._setup.bootstrap} is cluster {cluster_id}",
+                f"service '{self.name}' expects cluster {expected}, "
+                f"but {self._setup.bootstrap} is cluster {cluster_id}",
                 f"check that the bootstrap address and the context both refer to cluster {expected}",
             )
         self._describe(cluster_id=cluster_id)
@@ -150,17 +151,15 @@ class Service:
             if not self.stopping.is_set():
                 self.was_ready = True
                 self._describe(state="running", url=url)
-                self.log("ready", f"Service {self.name} is ready{f' at {url}' if url else ''}", url=url)
+                self.log("ready", f"Service '{self.name}' is ready{f' at {url}' if url else ''}", url=url)
 
     def report_problem(self, problem: Problem | None) -> None:
         """Log a new problem; `service list` and `cluster health` show it until None is reported."""
         text, advice = problem or (None, None)
         with self._lock:
             if (text, advice) != (self._description.problem, self._description.advice):
-                self.log(
-                    "problem",
-                    f"Problem: {text}; {advice}" if problem else "This service's last reported problem is resolved",
-                )
+                ended = f"Service '{self.name}' no longer has this problem: {self._description.problem}"
+                self.log("problem", f"Problem: {text}; {advice}" if problem else ended)
                 with suppress(OSError):  # a full disk must not end the service
                     self._describe(problem=text, advice=advice)
 
@@ -225,7 +224,7 @@ def run_service(setup: ServiceSetup, main: ServiceMain) -> None:
         service = Service(setup, name, log)
         try:
             with _stop_on_signals(service):
-                service.log("start", f"Starting service {name} for {setup.bootstrap} (process {os.getpid()})")
+                service.log("start", f"Starting service '{name}' for {setup.bootstrap} (process {os.getpid()})")
                 with _endpoints(service, setup.metrics_address):
                     _run_until_stopped(service, main)
         except LogctlError as error:

@@ -74,7 +74,7 @@ def apache_obstacle(settings: Mapping[str, str], version: str, metadata_level: i
     elif scheme != "file":
         return TierObstacle(
             "Apache Kafka needs a plugin for an s3:// store, and logctl can fetch a plugin only for a file:// store",
-            f"{_OWN_PLUGIN} with a backend for the same bucket and prefix",
+            f"{_OWN_PLUGIN} with a backend for the bucket and prefix in {URL_SETTING}",
         )
     if metadata_level > PLUGIN_METADATA_LEVEL and (is_release or needs_fetched_plugin(settings)):
         return TierObstacle(

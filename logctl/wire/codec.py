@@ -184,7 +184,8 @@ class _ReaderSource(_Source):
 
     def null_or_refuse(self, length: str, into: str, nullable: bool, what: str) -> None:
         with self.block(f"if {length} < 0:"):
-            self.line(f"{into} = None" if nullable else f"raise Malformed('a required {what} field is null')")
+            refusal = f"raise Malformed('a required {what} field is null in a Kafka protocol message')"
+            self.line(f"{into} = None" if nullable else refusal)
 
     def sized(self, kind: Sized, nullable: bool) -> str:
         nullable = nullable or kind.name == "records"
@@ -196,7 +197,10 @@ class _ReaderSource(_Source):
             self.line(f"elif not {length}: {made} = ''")
         with self.block("else:"):
             self.line(f"{end} = pos + {length}")
-            self.line(f"if {end} > size: raise Malformed('a {kind.name} field claims to be longer than its message')")
+            self.line(
+                f"if {end} > size: "
+                f"raise Malformed('a {kind.name} field claims to be longer than its Kafka protocol message')"
+            )
             slice_ = f"buffer[pos:{end}]"
             self.line(f"{made} = str({slice_}, 'utf-8')" if kind.name == "string" else f"{made} = {slice_}")
             self.line(f"pos = {end}")
@@ -219,11 +223,16 @@ class _ReaderSource(_Source):
     def bounded(self, count: str, element: Type) -> None:
         """Refuse a count that the rest of the buffer cannot hold, or for which there is no room (see above)."""
         least = _least_size(element, self.version, self.flexible)
-        self.line(f"if {count} * {least} > size - pos: raise Malformed('an array is longer than its message')")
+        self.line(
+            f"if {count} * {least} > size - pos: raise Malformed('an array is longer than its Kafka protocol message')"
+        )
         if least < (4 if isinstance(element, Fixed) else SMALL_ELEMENT):
             self.counts_elements = True
             self.line(f"room -= {count}")
-            self.line("if room < 0: raise Malformed('found more array elements than a message of its size may hold')")
+            self.line(
+                "if room < 0: raise Malformed("
+                "'a Kafka protocol message has more array elements than a message of its size may hold')"
+            )
 
     def fixed_array(self, element: Fixed, count: str, made: str) -> None:
         end = f"pos + {count} * {element.size}"
@@ -249,11 +258,16 @@ class _ReaderSource(_Source):
         self.line(f"{tag}, pos = uvarint(buffer, pos)")
         self.line(f"{length}, pos = uvarint(buffer, pos)")
         self.line(f"{end} = pos + {length}")
-        self.line(f"if {end} > size: raise Malformed('a tagged field claims to be longer than its message')")
+        self.line(
+            f"if {end} > size: raise Malformed('a tagged field claims to be longer than its Kafka protocol message')"
+        )
         for entry in behind_tags:
             with self.block(f"if {tag} == {entry.tag}:"):
                 self.line(f"{held[entry.name]} = {self.tagged_value(entry.type, self.version in entry.nullable)}")
-                self.line(f"if pos != {end}: raise Malformed('a tagged field does not have its declared length')")
+                self.line(
+                    f"if pos != {end}: "
+                    "raise Malformed('a tagged field does not have its declared length in a Kafka protocol message')"
+                )
         self.line(f"pos = {end}")
 
 
@@ -266,7 +280,7 @@ def compile_reader(cls: StructType, version: int, flexible: bool) -> Reader:
         made = source.struct(cls)
         source.line(f"return {made}, pos")
     with source.block("except Broken as problem:"):
-        source.line(f"raise Malformed(f'{cls.__name__} v{version}: {{problem}}') from None")
+        source.line(f"raise Malformed(f'{cls.__name__} v{version} is truncated or corrupt: {{problem}}') from None")
     head = "def read(buffer, pos):\n    size = len(buffer)"
     if source.counts_elements:
         head += f"\n    room = {ROOM} + size // {SMALL_ELEMENT}"

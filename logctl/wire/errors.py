@@ -143,7 +143,7 @@ INVALID_REPLICATION_FACTOR = _final(
 INVALID_REPLICA_ASSIGNMENT = _final(39, "INVALID_REPLICA_ASSIGNMENT", "The replica assignment is invalid")
 INVALID_CONFIG = _final(40, "INVALID_CONFIG", "A setting in the request is unknown, or its value is not allowed")
 NOT_CONTROLLER = _retry(41, "NOT_CONTROLLER", "The node is not the active controller")
-INVALID_REQUEST = _final(42, "INVALID_REQUEST", "The request is inconsistent or incomplete")
+INVALID_REQUEST = _final(42, "INVALID_REQUEST", "The Kafka request has a missing, invalid or contradictory field")
 UNSUPPORTED_FOR_MESSAGE_FORMAT = _final(
     43, "UNSUPPORTED_FOR_MESSAGE_FORMAT", "The partition's message format does not support the request"
 )

@@ -291,7 +291,7 @@ def test_a_volume_below_the_threshold_is_forecast_and_limited_without_a_deletion
     evidence = sampled(*growing(100 * MIB))
     [cause] = causes(**evidence, retention=RULES)
     assert cause["title"] == "Disk full in 42 min (broker 1)"
-    assert cause["detail"] == "topic orders grows by 20.0 MiB/s; 49.7 GiB free"
+    assert cause["detail"] == "topic orders grows by 20.0 MiB/s; 49.7 GiB free on the broker's disk"
     assert commands(cause)[0] == "config set retention.bytes=35800MiB --topic orders"
     assert labels(cause)[0] == "limit topic orders to 35.0 GiB per partition (deletes nothing now)"
     assert verdict(judge(evidence["view"])) == "healthy"
@@ -316,7 +316,7 @@ def test_a_quota_comes_first_where_retention_is_too_late_unless_one_is_set(quota
     [cause] = causes(**sampled(*growing(GIB)), retention=RULES, producer_quota=quota and ProducerQuota(quota))
     late = "the disk would fill before retention frees space"
     assert (cause["severity"], cause["detail"].split("; ")[1]) == ("critical", late)
-    assert labels(cause)[:-2] == ["slow ALL producers to 11MiB/s"] * is_offered
+    assert labels(cause)[:-2] == ["slow ALL producers to 11MiB/s per client id and broker"] * is_offered
     assert labels(cause)[-2].endswith("(deletes nothing now)")
 
 
@@ -338,7 +338,7 @@ def test_a_dead_broker_comes_before_a_critical_forecast_and_groups(free):
 
 @pytest.mark.parametrize(
     ("rounds", "detail"),
-    [(1, "disk space is being freed (50.0 GiB)"), (13, "disk space is being freed"), (14, "the largest")],
+    [(1, "disk space is being freed (50.0 GiB still to go)"), (13, "disk space is being freed"), (14, "the largest")],
 )
 def test_deleted_segments_are_awaited_and_nothing_more_is_deleted(rounds, detail):
     [cause] = causes(**sampled((60 * GIB, 9 * GIB), *[(10 * GIB, 9 * GIB)] * rounds), retention=RULES)
@@ -378,7 +378,7 @@ def test_local_nodes_share_one_volume():
     log_dirs = {node: directory(node, {("orders", 0): MIB}, free=10 * GIB + node) for node in BROKERS}
     [cause] = causes(SOUND._replace(brokers=local, log_dirs=log_dirs), retention=RULES)
     assert cause["title"] == "Disk 90% full (brokers 1, 2, 3)"
-    assert cause["detail"] == "Kafka's logs take only 3.0 MiB; 10.0 GiB free"
+    assert cause["detail"] == "Kafka's logs take only 3.0 MiB; 10.0 GiB free on the broker's disk"
     assert cause["hint"].endswith("leave Kafka's data folders untouched")
 
 

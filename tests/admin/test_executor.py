@@ -157,7 +157,8 @@ def test_when_the_time_is_up_no_further_step_is_begun(cluster: Cluster, tmp_path
     fake_resources.faults["a"] = slow
     journal = Journal(tmp_path)
     plan = fake_resources.painting("a", "b")
-    with pytest.raises(DeadlineExceeded, match="the change timed out after 20 s: 1 of 2 changes were not made"):
+    message = f"plan '{plan.title}' timed out after 20 s: 1 of 2 changes were not made"
+    with pytest.raises(DeadlineExceeded, match=message):
         list(execute(plan, cluster, deadline, run_health_checks, journal.begin(plan, Invocation())))
     assert (fake_resources.painted["b"], state(journal)) == (WHITE, "unknown")
 

@@ -91,9 +91,9 @@ def steady(
         # backwards
         (window(5, (50, 60), (20, 60)), READ, "rewinding", "the committed offset went back from 50 to 20"),
         (window(5, (50, 60), (20, 60), (60, 60)), READ, "ok", "the group has read all records"),
-        (window(5, (50, 90), (20, 90), (55, 90), (85, 90)), READ, "ok", "the lag fell from 40 to 5 records"),
+        (window(5, (50, 90), (20, 90), (55, 90), (85, 90)), READ, "ok", "the group's lag fell from 40 to 5 records"),
         # a consumer that is no member: offsets are committed, so records are read
-        (window(5, (10, 90), (40, 90), (60, 90), (80, 90)), UNREAD, "ok", "the lag fell from 50 to 10 records"),
+        (window(5, (10, 90), (40, 90), (60, 90), (80, 90)), UNREAD, "ok", "the group's lag fell from 50 to 10 records"),
     ],
 )
 def test_a_window_is_judged(looks: list[LagSample], known: LagFacts, word: str | None, reason: str) -> None:
@@ -138,7 +138,7 @@ def test_a_backlog_that_grows_or_stays_is_a_warning() -> None:
 
 def test_what_its_own_rhythm_explains_is_no_backlog() -> None:
     verdict = judge(steady(10, 5.0, commit=100, produce=100, behind=400), READ)
-    reason = "the lag is at most the number of records produced in two commit intervals"
+    reason = "the group's lag is at most the number of records produced in two commit intervals"
     assert (verdict.word, verdict.reason) == ("ok", reason)
 
 

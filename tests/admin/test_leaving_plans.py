@@ -174,7 +174,7 @@ def test_a_vote_that_is_fixed_or_needed_keeps_the_node() -> None:
     seen = snapshot(votes=True)
     gone = {**(seen.states[QUORUM] or {})["voters"], "2": {"alive": False}, "3": {"alive": False}}
     states = {**seen.states, QUORUM: {"leader": 1, "voters": gone, "observers": []}}
-    with pytest.raises(Declined, match="needs 2 of 3 voters alive and has 1; down or lagging: 2, 3"):
+    with pytest.raises(Declined, match="needs 2 of 3 voters alive and has 1; ids of the down or lagging voters: 2, 3"):
         Decommission(4).plan(seen._replace(states=states))
 
 
@@ -266,8 +266,9 @@ def test_a_node_that_has_left_cannot_be_brought_back_by_undo() -> None:
     after = snapshot(topic("a", partition(0, 2, 1)), alive=dict.fromkeys((1, 2, 3)))._replace(states=states)
     with pytest.raises(OperationFailed, match="1ngc cannot be undone") as refused:
         TakeBack(record).plan(after)
-    assert "to other brokers (1, 2): node 4 has left the cluster" in refused.value.message
-    assert "remove node 4 from the quorum's voters: node 4 has left the cluster" in refused.value.message
+    reason = "reversing this step of the plan needs node 4, which has left the cluster"
+    assert f"to other brokers (1, 2): {reason}" in refused.value.message
+    assert f"remove node 4 from the quorum's voters: {reason}" in refused.value.message
 
 
 # -- slowly ------------------------------------------------------------------------------------------------------------

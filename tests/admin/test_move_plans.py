@@ -100,7 +100,7 @@ def test_only_what_moves_is_cancelled() -> None:
     assert step.arguments == {"partitions": [["a", 1]]}
     assert step.undo is not None
     assert step.undo.arguments == {"partitions": [["a", 1, [1, 3]]]}
-    assert CancelMoves({"a": (0, 1)}).plan(snapshot(MOVING)).notes == ("partitions not being reassigned: a:0",)
+    assert CancelMoves({"a": (0, 1)}).plan(snapshot(MOVING)).notes == ("no reassignment to cancel for: a:0",)
     assert CancelMoves({"a": (0,)}).plan(snapshot(MOVING)).steps == ()
     assert CancelMoves().plan(snapshot()).notes == ("no selected partition is being reassigned",)
 
@@ -138,7 +138,7 @@ ONE_RACK = {**snapshot().brokers, 1: ClusterBroker(1, WHERE, "x")}
         ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "without broker.rack: 2, 3"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": 2}), {"replication_factor": ["a=1"]}, "min.insync.replicas"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": -1}), {"replication_factor": ["a=1"]}, "user cannot read"),
-        ("disk", with_state(DISKS, log_dirs=[disk(3, 150)], sizes={("a", 0): 51}), DRAIN, "51 B on broker 3"),
+        ("disk", with_state(DISKS, log_dirs=[disk(3, 150)], sizes={("a", 0): 51}), DRAIN, "51 B of .* broker 3"),
         (
             "slow-throttle",
             with_state(WRITE_RATES, write_rates={("a", 0): 1 << 20}),

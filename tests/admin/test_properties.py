@@ -240,7 +240,7 @@ def test_a_keyring_is_asked_for_service_and_user(tmp_path: Path, monkeypatch: py
     [
         ("env:NOT_SET_ANYWHERE", "sasl.password: the environment variable NOT_SET_ANYWHERE is not set"),
         ("file:/absent/password", "sasl.password: /absent/password cannot be read"),
-        ("keyring:nothing", "does not name an entry"),
+        ("keyring:nothing", "does not have the form keyring:SERVICE/USER"),
         ("prompt:", "there is no terminal"),
     ],
 )

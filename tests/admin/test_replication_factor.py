@@ -54,7 +54,8 @@ def test_undo_restores_the_replicas() -> None:
 
 def test_what_is_so_already_needs_no_step() -> None:
     plan = Reassign(MoveGoal(factors={"a": 2})).plan(snapshot(topic("a", (1, 2))))
-    assert (plan.steps, plan.notes) == ((), ("change the replication factor of topic a to 2: no replica has to move",))
+    note = "no replica has to move in order to change the replication factor of topic a to 2"
+    assert (plan.steps, plan.notes) == ((), (note,))
 
 
 def test_what_cannot_be_is_refused() -> None:

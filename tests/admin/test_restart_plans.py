@@ -58,7 +58,7 @@ def test_a_partition_with_another_replica_in_sync_is_not_blocked() -> None:
 def test_partitions_are_blocked_that_have_no_other_replica_or_too_few() -> None:
     topics = {"a": topic("a", (1,), (2,), (1, 3), missing=3), "b": topic("b", (1, 2, 3), missing=3)}
     assert blocked_by(1, topics, {"a": 1, "b": 2}) == [
-        "2 partitions of topic a cannot be read or written",
+        "2 partitions of topic a would be unavailable for reads and writes",
         "1 partition of topic b will refuse writes with acks=all",
     ]
 
@@ -71,10 +71,12 @@ def test_a_topic_whose_settings_cannot_be_read_may_be_blocked() -> None:
 
 def test_a_restart_that_blocks_something_is_refused_unless_that_is_accepted() -> None:
     restart = RestartNodes((node(1),), "/data", RollingFacts(1, {"a": 1}))
-    with pytest.raises(Declined, match="while node 1 restarts, 1 partition of topic a cannot be read or written"):
+    with pytest.raises(
+        Declined, match="while node 1 restarts, 1 partition of topic a would be unavailable for reads and writes"
+    ):
         restart.plan(snapshot(topic("a", (1,))))
     plan = restart._replace(options=RollingOptions(blocking=True)).plan(snapshot(topic("a", (1,))))
-    assert plan.warnings == ("while node 1 restarts, 1 partition of topic a cannot be read or written",)
+    assert plan.warnings == ("while node 1 restarts, 1 partition of topic a would be unavailable for reads and writes",)
     [change] = plan.changes
     assert change.resource == Resource("restart", "1@7@/data/node-1")
 
@@ -89,7 +91,7 @@ def test_a_node_that_is_down_counts_as_in_sync_only_if_the_plan_starts_it() -> N
     facts = RollingFacts(1, {"a": 2}, voters=frozenset({1, 2, 3}), lagging_voters=frozenset({3}))
     topics = {"a": topic("a", (1, 2, 3), missing=3)}
     assert facts.warnings({3: False, 2: True, 1: True}, topics, blocking=False) == ()
-    with pytest.raises(Declined, match=r"refuse writes with acks=all; .* quorum has no majority .*: 3\)"):
+    with pytest.raises(Declined, match=r"refuse writes with acks=all; .* quorum would have no majority .*: 3\)"):
         facts.warnings({2: True}, topics, blocking=False)
 
 

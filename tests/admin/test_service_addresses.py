@@ -74,8 +74,8 @@ def test_a_refusal_explains_a_withheld_login():
     with scripted_http(lambda _: (401, b"<html>")) as other, pytest.raises(AccessDenied) as refusal:
         get(CONNECT, connect=other.url)
     withheld = (
-        "the login from context prod was not sent, because the URL is not in the connect.url of the same context or "
-        "file"
+        f"the login from context prod was not sent, because the {CONNECT.title} URL in use is not in the "
+        "connect.url of the context or file that holds the login"
     )
     assert withheld in refusal.value.hint
 
@@ -165,7 +165,7 @@ def test_all_running_instances_of_the_default_service_are_preferred(local_servic
 def test_another_service_does_not_replace_one_that_has_died(local_service, kind, default):
     local_service(kind, "other", 1)
     local_service(kind, default, 2, "died", data="/my data")
-    with pytest.raises(Unreachable, match="the local service at-2 has died") as down:
+    with pytest.raises(Unreachable, match="the local service named at-2 has died") as down:
         local_ports(kind)
     assert "`logctl up --data '/my data' --detach`" in down.value.hint
     with open_session(ClusterTarget(broker_optional=True), 30) as session:

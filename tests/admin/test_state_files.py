@@ -137,7 +137,7 @@ WRONG = {
     "empty pattern": ("owner: a\nscope: {acls: [{}]}\n", "the ACL pattern is empty"),
     "outside": (
         "owner: a\nscope: {topics: ['b-*']}\ntopics: [{name: c}]\n",
-        "1.yaml:3: topic c is outside the scope of its owner a",
+        "1.yaml:3: topic c is declared under `owner: a`, but matches no pattern in that owner's `scope.topics`",
     ),
     "declared twice": (
         "owner: a\ntopics: [{name: c}]\n---\nowner: a\ntopics: [{name: c}]\n",

@@ -93,5 +93,5 @@ def test_partitions_are_named_by_topic_and_number() -> None:
         with pytest.raises(UsageError, match="has an invalid partition number"):
             parse_places([text])
     for text in ("a", "a:1,2"):
-        with pytest.raises(UsageError, match="does not name one partition"):
+        with pytest.raises(UsageError, match="expected a topic with exactly one partition number"):
             parse_place(text)

@@ -134,9 +134,13 @@ def test_one_that_is_gone_may_always_lose_its_vote() -> None:
 
 
 def test_a_vote_stays_where_the_rest_would_have_no_majority() -> None:
-    with pytest.raises(Declined, match="needs 2 of 2 voters alive and has 1; down or lagging: 3") as refused:
+    with pytest.raises(
+        Declined, match="needs 2 of 2 voters alive and has 1; ids of the down or lagging voters: 3"
+    ) as refused:
         RemoveVoter(2).plan(snapshot(one(1), one(2), one(3, alive=False)))
-    assert refused.value.hint == "first start the down or lagging voters (3), or remove one of them from the quorum"
+    assert refused.value.hint == (
+        "first start the down or lagging voters (node ids: 3), or remove one of them from the quorum"
+    )
     with pytest.raises(Declined, match="is the only voter"):
         RemoveVoter(1).plan(snapshot(one(1)))
     with pytest.raises(OperationFailed, match="has no leader"):

@@ -188,7 +188,7 @@ def test_ctrl_c_reports_what_was_done_and_how_to_resume(shell: Shell, name: str)
     assert plan["state"] == "interrupted"
     assert interrupted.err == (
         "interrupted: 0 of 1 change done and verified\n"
-        f"  change not made, or its request not answered yet: topic {name}\n"
+        f"  not changed by the interrupted command, or outcome unknown (request not answered yet): topic {name}\n"
         f"hint: continue the unfinished change with `logctl audit resume {plan['name']}`, "
         "or undo the completed steps with "
         f"`logctl audit undo {plan['name']}`\n"

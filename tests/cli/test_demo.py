@@ -108,7 +108,8 @@ def test_the_incidents_are_fixed_by_their_remedies():
 
 
 @pytest.mark.parametrize(
-    ("words", "hint"), [("--incident broker", "add --demo"), ("--demo --incident disk", "choose from: broker, group")]
+    ("words", "hint"),
+    [("--incident broker", "add --demo"), ("--demo --incident disk", "choose a demo incident from: broker, group")],
 )
 def test_a_wrong_incident_is_refused(words, hint):
     done = run_command("dash", *words.split())

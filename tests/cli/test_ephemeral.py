@@ -180,7 +180,10 @@ def test_a_start_that_fails_leaves_nothing(tmpdir: Path, more: tuple[str, ...]) 
 
 def test_flags_that_do_not_go_together_are_usage_errors(tmpdir: Path) -> None:
     for flags, says in (
-        (("--ephemeral", "--data", str(tmpdir)), "error: --ephemeral creates its own temporary data folder\nhint: "),
+        (
+            ("--ephemeral", "--data", str(tmpdir)),
+            "error: --data cannot be combined with --ephemeral, which creates its own temporary data folder\nhint: ",
+        ),
         (("--until-eof",), "error: --until-eof requires --ephemeral and cannot be combined with --detach\n"),
         (
             ("--ephemeral", "--detach", "--until-eof"),

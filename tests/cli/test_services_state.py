@@ -207,10 +207,10 @@ def test_a_local_service_that_died_is_reported_for_its_own_cluster(logctl):
         with claimed_name(kind, None) as name:
             publish_service(LocalService(name, kind, "running", cluster_id=cluster_id))
     down = [cause["detail"] for cause in health(logctl)[1]["causes"] if cause["kind"] == "service-down"]
-    assert down == ["the local service registry has died"]
+    assert down == ["the local service named registry has died"]
     listed, exported = logctl("schema", "list"), logctl("state", "export", "--owner", "shop")
     assert (listed.code, exported.code) == (7, 4)
-    assert "the local service registry has died" in listed.err
+    assert "the local service named registry has died" in listed.err
     assert "schemas are not exported" in exported.err
 
 

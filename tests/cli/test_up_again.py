@@ -99,9 +99,9 @@ def test_a_running_node_is_not_reported_as_changed(data: Path) -> None:
     assert "is already running" in up(data, "--port", str(port), "-c", "num.partitions=3").err
     for flags, says in (
         (("--port", str(free_port())), f"use ports starting at {port},"),
-        (("-c", "num.partitions=4"), "is already running with other options: -c num.partitions"),
-        (("--unset", "num.partitions"), "is already running with other options: -c num.partitions"),
-        (("--log-format", "json"), "is already running with other options: --log-format"),
+        (("-c", "num.partitions=4"), "is already running, so this command cannot change -c num.partitions"),
+        (("--unset", "num.partitions"), "is already running, so this command cannot change -c num.partitions"),
+        (("--log-format", "json"), "is already running, so this command cannot change --log-format"),
     ):
         refused = run("up", "--data", str(data), "--detach", *flags)
         assert (refused.code, says in refused.err) == (2, True), refused.err

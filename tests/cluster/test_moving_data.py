@@ -373,10 +373,11 @@ def test_a_destination_disk_is_full(commands, tmp_path, small_disk):
         before = logctl.throttles()
         logctl.begin_slowly("--replace", "1=3")
         leave_free(small_disk, 3 << 20)
-        assert logctl.status()["stuck"] == "the disk of broker 3 has no room for the rest of the partition"
+        assert logctl.status()["stuck"] == "the disk of broker 3 has no room to finish copying a reassigned partition"
         logctl("reassign", "cancel", "-y")
         settles(logctl.throttles, before)
-        assert "disk kept free: 9.6 MiB on broker 3" in logctl("reassign", "execute", "--drain", 1, "-y", code=5).err
+        refused = logctl("reassign", "execute", "--drain", 1, "-y", code=5).err
+        assert "disk kept free: 9.6 MiB of replicas for broker 3" in refused
         (small_disk / "ballast").unlink()
         logctl("reassign", "execute", "--drain", 1, "-y")
         settles(lambda: sorted(logctl.partitions()[0].replicas), [2, 3])

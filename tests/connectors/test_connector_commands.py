@@ -126,7 +126,7 @@ def test_secrets_are_applied_but_never_shown_or_overwritten_by_their_mask(logctl
     assert run_command("audit", "undo", "last", "-y").code == 0  # the journal names the worker
     assert stored() == {**SECRETS, "note": None}
     for edited in (exported.replace(b"@vault", b"@other"), exported.replace(b"name: safe", b"name: copy")):
-        assert "(not shown) instead of a secret" in logctl("connector", "apply", "-", stdin=edited, code=2).err
+        assert "'(not shown)' instead of a secret" in logctl("connector", "apply", "-", stdin=edited, code=2).err
     logctl("connector", "describe", "safe", "-o", "json")
     logctl("connector", "delete", "safe", "-y")
     assert "cannot be undone" in logctl("audit", "undo", "last", "-y", code=1).err

@@ -114,7 +114,7 @@ def test_offsets_that_a_refused_request_has_moved_are_reported_and_restored(work
     assert (result.code, worker.offsets) == (4, {"t": 5})
     unchecked = "the given partitions and offsets were not checked against the brokers"
     assert f"{unchecked}: no Kafka cluster was named" in result.err
-    assert "were changed in 1 of 2 partitions: t:0" in result.err
+    assert "the request changed the offsets of connector out in only 1 of 2 partitions: t:0" in result.err
     assert "not changed: nosuch:0: the Connect worker refused" in result.err
     assert (worker.logctl("audit undo last -y").code, worker.offsets) == (0, {"t": 100})
 

@@ -104,7 +104,7 @@ def test_a_node_that_is_started_again_is_a_new_one(mode: str) -> None:
         node.create_topic("orders")
         node.stop()
     node.stop()
-    assert repr(node) == "<logctl node, not running>"
+    assert repr(node) == "<embedded logctl node, not running>"
 
 
 # -- reset -----------------------------------------------------------------------------------------------------------

@@ -75,4 +75,4 @@ def test_a_job_that_waits_for_the_rate_can_be_cancelled(jobs):
     job = jobs.submit(JobPool(jobs.threads, lambda: 1, lambda: 1), lambda rest: (rest(10**6), waiting.set(), rest(1)))
     assert waiting.wait(30)
     job.is_cancelled = True
-    assert jobs.reported(1) == ["The broker's background job was cancelled"]
+    assert jobs.reported(1) == ["The broker's tiered storage job was cancelled"]

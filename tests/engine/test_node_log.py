@@ -44,7 +44,7 @@ def test_repeated_entries_are_counted_instead_of_written() -> None:
     lines = out.getvalue().splitlines()
     assert len(lines) == LINES_PER_SECOND + 3
     assert "Created orders" in lines[LINES_PER_SECOND]
-    assert f"{500 - LINES_PER_SECOND} more 'limits' log entries were left out" in lines[-2]
+    assert f"{500 - LINES_PER_SECOND} more log entries of the kind 'limits' were left out" in lines[-2]
 
 
 def test_recovery_entries_are_exempt_from_the_rate_limit() -> None:

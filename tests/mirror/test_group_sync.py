@@ -380,7 +380,7 @@ def test_with_prefixes_a_group_moves_back_and_forth_and_keeps_its_resets(mirror_
     assert both.after(a=27) == (27, 18)
     assert both.reported() == [
         "group forth is not moved to the target cluster: "
-        "the committed offsets on the target cluster were not written by the mirror"
+        "the committed offsets on the target cluster were written by a client other than this mirror"
     ]
     assert both.after(a=29) == (29, 19)
     assert both.after(a=3) == (3, 3)

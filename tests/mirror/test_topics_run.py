@@ -78,7 +78,7 @@ def test_a_dry_run_fails_for_a_target_with_other_records_and_a_missing_topic(pai
         side.create("taken")
         side.fill("taken", 1)
     said = dry_run(pair, *only("taken"), "--topic", "misspelt", code=4).err
-    assert "topic taken on the target cluster has records that the mirror did not write; the mirror would not" in said
+    assert "topic taken on the target cluster has records that the mirror did not write; delete topic taken" in said
     assert "topic misspelt does not exist on the source" in said
 
 
@@ -179,7 +179,7 @@ def test_a_copy_behind_foreign_records_starts_at_the_first_record_of_a_trimmed_s
     pair.run_once(*only("behind"), code=1)
     preview = resume(pair, "behind")
     assert "copied 3 records" in pair.run_once(*only("behind")).out
-    assert "continues at the source's first record" in preview
+    assert "mirroring of partition behind-0 starts from the beginning" in preview
 
 
 def test_a_second_migration_stops_at_the_records_that_the_way_back_kept(pair: ClusterPair) -> None:

@@ -179,7 +179,7 @@ def test_a_stop_is_shown_by_verify_and_health_and_is_resumed_in_the_dashboard(pa
         dash.press("down", "U")
         dash.wait_for("logctl mirror resume lossy:1 --mirror lossy")
         dash.press("enter")
-        dash.wait_for("copying continues at source offset 8")
+        dash.wait_for("mirroring of partition lossy-1 continues at source offset 8")
         dash.press("y")
         wait_until(lambda: pair.target.control("lossy").acceptances, "the acceptance", PATIENCE_S)
     copy_once(pair, "lossy")
@@ -254,7 +254,9 @@ def test_an_accepted_skip_is_named_by_status_and_verify(pair):
     assert ("the partition is resumed" in notes, "mirror resume" in notes) == (True, False)
     copy_once(pair, "keyless")
     [row] = verify(pair.target, "keyless", code=1)
-    assert row["problem"].endswith("offset 1 is missing on the target; 1 offset skipped by `mirror resume`")
+    assert row["problem"].endswith(
+        "offset 1 is missing on the target; the cause may be the 1 offset skipped by `mirror resume`"
+    )
     wrong = pair.target.logctl("mirror", "verify", "keyless", "--from", pair.target.address, code=2).err
     assert ("but the source of mirror" in wrong, "--source-lost" in wrong) == (True, False)
 

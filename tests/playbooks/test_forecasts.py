@@ -31,7 +31,9 @@ def test_steps_behind_a_remote_step_are_judged_when_they_are_reached(shell: Play
 """)
     steps = shell.json("playbook", "plan", path)["steps"]
     assert [step["state"] for step in steps] == ["remote", "check", *["planned when it is reached"] * 3]
-    assert steps[1]["sentences"] == [f"topics.exists(t, t.name == '{name}'), evaluated after step 1"]
+    assert steps[1]["sentences"] == [
+        f"the step checks the condition topics.exists(t, t.name == '{name}'), evaluated after step 1"
+    ]
     assert steps[4]["risk"] == "destructive"
     shell("playbook", "run", path, "-y")
     assert [step.rpartition(": ")[2] for step in shell.last["steps"]] == ["done"] * 6

@@ -341,7 +341,7 @@ def test_playbooks_refuse_to_stop_the_only_replica_of_a_partition(
     reaching("topic", "create", name, "--replication-factor", "1", "-C", "here")
     given = () if playbook == "rolling-restart-ssh" else ("-p", "install=false")
     refused = reaching("playbook", "run", playbook, *given, "-C", "here", "-y", code=1)
-    assert "cannot be read or written" in refused.err
+    assert "would be unavailable for reads and writes" in refused.err
 
 
 def test_a_node_is_not_restarted_after_its_install_command_failed(reaching: PlaybookShell, server: SshServer) -> None:

@@ -59,7 +59,10 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
 @pytest.mark.parametrize(
     ("steps", "complaint"),
     [
-        ("  - change: topic creat\n", "a.yaml:4:13: `topic creat` is not a command that changes the cluster"),
+        (
+            "  - change: topic creat\n",
+            "a.yaml:4:13: cannot plan a change: `topic creat` is not a command that changes the cluster",
+        ),
         ("  - change: topic create\n    with: {topics: a, b: c}\n", "a.yaml:5:26: topic create has no argument 'b'"),
         (
             "  - change: topic create\n    with: {topics: a, partitions: many}\n",

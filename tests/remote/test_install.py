@@ -188,7 +188,7 @@ def test_a_machine_keeps_its_engine_if_apache_kafka_could_not_read_the_store(
     assert run_command("cluster", "health", "--wait", "--timeout", "60").code == 0
     assert run_command("topic", "create", "orders", "--config", "remote.storage.enable=true").code == 0
     before = files_of(machine)
-    for version, reason in (("4.4.0", "not 4.4.0"), ("4.3.1", "does not install on other machines")):
+    for version, reason in (("4.4.0", "not 4.4.0"), ("4.3.1", "does not install on the inventory's machines")):
         (libs := tmp_path / version / "libs").mkdir(parents=True)
         (libs / f"kafka-clients-{version}.jar").touch()
         switch = "node", "switch-engine", "--to", "apache", "--kafka-home", str(libs.parent), "--blocking", "-y"

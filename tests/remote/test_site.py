@@ -179,7 +179,7 @@ def test_a_stopped_node_gets_another_user_only_if_it_starts(site: SshSite) -> No
     )
 
     failed = site.install("k1", "--run-as", "daemon", "--config", str(bad), "-y")
-    assert (failed.code, "k1.service ended after its start" in failed.err) == (1, True), failed.err
+    assert (failed.code, "k1.service ended during startup" in failed.err) == (1, True), failed.err
     assert (site.settings("k1"), {file.owner() for file in (data, *data.rglob("*"))}) == (before, {"root"})
 
     done = site.install("k1", "--run-as", "daemon", "-y")

@@ -165,7 +165,7 @@ def test_a_service_is_not_ready_while_it_stops(address: str) -> None:
     service, jvm_pid = service_named("connect"), jvm_pids("connect")[0]
     os.kill(jvm_pid, signal.SIGSTOP)
     services.ask_service_to_stop(service)
-    wait_for_readiness(service.metrics_url, 503, "service connect is stopping")
+    wait_for_readiness(service.metrics_url, 503, "service 'connect' is stopping")
     os.kill(jvm_pid, signal.SIGCONT)
     wait_for_states()
 

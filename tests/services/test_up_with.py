@@ -30,7 +30,7 @@ def test_services_of_a_secured_cluster_start_once_are_remembered_and_stop_first(
     registry_url, connect_url = (f"http://127.0.0.1:{metrics_port - below}/metrics" for below in (1, 2))
     assert f"metrics of service registry are at {registry_url}" in started.err
     assert scrape(registry_url).value("logctl_service_info", kind="registry") == 1
-    assert "service registry acts as the user admin" in started.err
+    assert "the registry service acts as the user admin" in started.err
     assert states() == {"connect": "running", "registry": "running"}
     assert logctl("schema", "list", "-o", "json", *PATIENT).json["subjects"] == []
     registry = service_named("registry")
@@ -75,8 +75,8 @@ def test_a_service_that_cannot_start_is_reported_until_it_is_forgotten(folder: P
     health = run_command("cluster", "health", "-o", "json")
     [cause] = [cause for cause in health.json["clusters"][0]["causes"] if cause["kind"] == "service-down"]
     assert health.code == 1
-    assert "the local service connect has failed to start: port" in cause["detail"]
-    assert "the local service connect has failed to start: port" in run_command("connector", "list").err
+    assert "the local service named connect has failed to start: port" in cause["detail"]
+    assert "the local service named connect has failed to start: port" in run_command("connector", "list").err
     assert f"services kept from the last start: {wanted}" in logctl("up", "--detach", *PATIENT).err
     assert states() == {"connect": "running"}
     logctl("service", "stop", "connect")

@@ -76,4 +76,5 @@ def test_a_failed_run_names_the_violated_invariant(
 ) -> None:
     answers_before_the_flush(monkeypatch)
     assert main(["--seed", "0", "--events", "100", "--last", "1"]) == 1
-    assert capsys.readouterr().out.splitlines()[-1].startswith("seed 0: the invariant 'acknowledged' is violated: ")
+    outcome = capsys.readouterr().out.splitlines()[-1]
+    assert outcome.startswith("simulation seed 0: the invariant 'acknowledged' is violated: ")

@@ -163,8 +163,8 @@ def test_a_question_has_the_columns_of_duckdb_and_reads_only_the_used_fields() -
         ("SELECT * FROM latest(t)", "in FROM"),
         ("SELECT * FROM read_csv('x.csv')", "in FROM"),
         ("SELECT _headers FROM t", "the column _headers"),
-        ("SELECT a FROM t", "the column a, whose record field has a name that is ambiguous in SQL"),
-        ("SELECT a_1 FROM t", "the column A_1, whose record field has a name that is ambiguous in SQL"),
+        ("SELECT a FROM t", "the column a, whose field in the record value has a name that is ambiguous in SQL"),
+        ("SELECT a_1 FROM t", "the column A_1, whose field in the record value has a name that is ambiguous in SQL"),
         ("SELECT * FROM names", "a pull query on the table NAMES"),
     ],
 )

@@ -80,13 +80,19 @@ def test_a_json_value_is_converted_exactly_or_its_record_is_counted(database, co
 @pytest.mark.parametrize(
     ("value", "reason"),
     [
-        (b'{"a": 1', "the value is not JSON"),
-        (b"", "the value is not JSON"),
-        (b"null", "the value is not a JSON object"),
-        (b'{"b": "\xff"}', "the value is not UTF-8"),
-        (b"[" * 100_000, "the value is nested too deeply"),
-        (b'{"a": "secret"}', "the value has a string in the field A, which does not fit the declared type INTEGER"),
-        (b"\0\0{}", "the value is not JSON; if it begins with a schema id, use the format AVRO, PROTOBUF or JSON_SR"),
+        (b'{"a": 1', "the record value is not JSON"),
+        (b"", "the record value is not JSON"),
+        (b"null", "the record value is not a JSON object"),
+        (b'{"b": "\xff"}', "the record value is not UTF-8"),
+        (b"[" * 100_000, "the record value is nested too deeply"),
+        (
+            b'{"a": "secret"}',
+            "the record value has a string in the field A, which does not fit the declared type INTEGER",
+        ),
+        (
+            b"\0\0{}",
+            "the record value is not JSON; if it begins with a schema id, use the format AVRO, PROTOBUF or JSON_SR",
+        ),
     ],
     ids=lambda value: repr(value[:20]),
 )
@@ -143,7 +149,7 @@ def test_the_format_kafka_is_that_of_kafkas_serializers(database, column_type, l
     assert [record[:2] for record in records] == [(payload, payload), (None, payload)]
     rows, unreadable = decoded(database, relation, [payload, None, payload], [None, payload, b"\xff"])
     assert rows == [(None, value), (value, None)]
-    assert (unreadable.offset, unreadable.reason[:8]) == (2, "the key ")
+    assert (unreadable.offset, unreadable.reason[:15]) == (2, "the record key ")
 
 
 SCALARS = {
@@ -188,14 +194,14 @@ def test_a_single_json_key_is_a_value_without_an_object(database):
     keys = [b'"a,b"', b'{"x": 1}', b"null", b"plain", b'"a","other":1']
     rows, unreadable = decoded(database, relation, [b"{}"] * 5, keys, select="K, _key")
     assert rows == [("a,b", keys[0]), ('{"x":1}', keys[1]), (None, keys[2])]
-    assert unreadable == UnreadableRecords(2, 0, 3, "the key is not JSON")
+    assert unreadable == UnreadableRecords(2, 0, 3, "the record key is not JSON")
 
 
 def test_delimited_values_need_one_field_for_each_column(database):
     relation = relation_of({"A": "VARCHAR", "B": "INTEGER"}, value_format="DELIMITED")
     rows, unreadable = decoded(database, relation, [b'"x""y",1\r\n', b",", b'"",2', b"a,1,2", b'"a"b,1', b"a,x"])
     assert rows == [('x"y', 1), (None, None), ("", 2)]
-    assert unreadable == UnreadableRecords(3, 0, 3, "the value has 3 delimited fields instead of the declared 2")
+    assert unreadable == UnreadableRecords(3, 0, 3, "the record value has 3 delimited fields instead of the declared 2")
 
 
 @pytest.mark.parametrize(("key_format", "key"), [("KAFKA", b"ann"), ("JSON", b'"ann"')])
@@ -224,7 +230,7 @@ def test_rowtime_comes_from_the_timestamp_column_except_for_tombstones(database,
     values = [f'{{"t": {text}}}'.encode(), None, b"{}", b'{"t": -5}']
     rows, unreadable = decoded(database, relation, values, select="ROWTIME")
     assert rows == [(3_600_250,), (1000,)]
-    reason = "the TIMESTAMP column T has no time between the years 1970 and 9999"
+    reason = "the record's TIMESTAMP column T is null or is not a time between the years 1970 and 9999"
     assert unreadable == UnreadableRecords(2, 0, 2, reason)
 
 

@@ -227,10 +227,10 @@ def test_records_of_several_versions_are_read_and_others_are_counted(database, c
     assert decoded(database, relation, [old, new], schemas=schemas)[0] == [(1, "x"), (2**40, None)]
     reasons = [decoded(database, relation, [bad], schemas=schemas)[1].reason for bad in (old[:-1], b"\0\1\0\0\0", b"x")]
     assert reasons == [
-        "the value cannot be decoded: the record data does not match its Avro schema: field $.b: "
+        "the record value cannot be decoded: the record data does not match its Avro schema: field $.b: "
         "the Avro data ends too early",
-        "the value cannot be decoded: the schema registry has no schema with the id 16777216",
-        "the value does not begin with a schema id, as the format AVRO needs",
+        "the record value cannot be decoded: the schema registry has no schema with the id 16777216",
+        "the record value does not begin with a schema id, as the format AVRO needs",
     ]
 
 

@@ -95,7 +95,9 @@ def test_a_failed_row_stays_in_the_result_and_the_notice_says_so(operator) -> No
     operator.produce("orders", order("a", 0))
     with pushed(operator, "SELECT customer, 1 / amount FROM orders EMIT CHANGES", from_beginning=True) as answer:
         assert take(answer, 1) == [("a", None)]
-    assert answer.notices == ["1 failed row: an expression is NULL after an overflow, a bad cast or a division by zero"]
+    assert answer.notices == [
+        "1 failed row still processed: an expression is NULL after an overflow, a bad cast or a division by zero"
+    ]
 
 
 def test_unreadable_records_are_reported_or_fail_the_query(operator) -> None:

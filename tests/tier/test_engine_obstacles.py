@@ -75,7 +75,7 @@ def test_the_older_apache_kafka_is_chosen_only_where_it_can_use_the_store() -> N
 
 def test_another_machine_needs_its_own_copy_of_the_plugin() -> None:
     tiering = ClusterTiering(30, tuple("abcdefg"))
-    with pytest.raises(Declined, match=r"a, b, c, d, e and 2 more .* does not install on other machines"):
+    with pytest.raises(Declined, match=r"a, b, c, d, e and 2 more .* does not install on the inventory's machines"):
         tiering.warnings(FOLDER, "4.3.1", is_local=False)
     assert tiering.warnings(FOLDER | JARS, "4.3.1", is_local=False) == ()
 

@@ -76,7 +76,7 @@ def test_a_transaction_that_ends_in_a_gap_is_left_out(made: MadeTopic) -> None:
 
 def test_a_transaction_index_that_lacks_an_abort_is_an_error(made: MadeTopic) -> None:
     segment = made.put([in_transaction(0, 7), marker_at(1, 7, commit=False)])
-    with pytest.raises(OperationFailed, match="an aborted transaction was restored"):
+    with pytest.raises(OperationFailed, match="an aborted transaction was restored as readable records"):
         values(made)
     assert "transaction index does not match" in fault_of(made, segment)
 

@@ -93,7 +93,7 @@ def test_a_guarded_context_asks_for_the_name(node):
         dash.press("enter", "ctrl+d")
         dash.wait_for("enter review")
         dash.press("enter")
-        dash.wait_for("type precious to go ahead")
+        dash.wait_for("type the name 'precious' to go ahead with the change")
         dash.type("other")
         dash.press("enter")
         dash.wait_for("the typed name does not match")

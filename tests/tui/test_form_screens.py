@@ -194,7 +194,7 @@ def test_a_reset_names_the_members_of_a_group_and_can_remove_them(node, run):
                 open_form(dash, "group reset", groups=["live"])
                 dash.wait_for("live has 1 member: stop its consumers")
                 dash.burst("tab", "y")
-                dash.wait_for("live has 1 member, to be removed before the reset")
+                dash.wait_for("live has 1 member, which logctl will remove before the reset")
                 dash.press("enter")
                 assert "rewinds 10 records, lag 0 → 10" in dash.wait_for("y go ahead")
         finally:
@@ -214,7 +214,7 @@ def test_a_password_is_masked_repeated_and_accepted(node, run):
     with dashboard(node.address, "users", size=SMALL) as dash:
         open_form(dash, "user create", name="bob")
         dash.burst(*"sesame", "enter")
-        dash.wait_for("type the password again")
+        dash.wait_for("the repeated password is missing: type the password again")
         dash.burst(*"sesamo", "enter")
         assert "sesam" not in dash.wait_for("the two passwords differ")
         dash.burst("backspace", "e", "enter")

@@ -161,7 +161,7 @@ def test_the_node_form_changes_its_action():
 
 
 def test_a_form_does_not_read_the_keyboard_as_a_file():
-    with pytest.raises(UsageError, match="cannot read from stdin"):
+    with pytest.raises(UsageError, match="cannot read an input file or password from stdin"):
         ChangeTask(find("acl", "import")).operation({"file": "-"})
 
 

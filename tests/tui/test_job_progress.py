@@ -20,16 +20,16 @@ def test_the_progress_of_a_move_covers_all_its_waves():
     progress = JobProgress({("a", number): MIB for number in range(8)})
     for event in (wave(1, 0, 1, 2), wave(2, 3, 4, 5), Progressed("partition", 1, 3, MIB, 3 * MIB, 13.0)):
         progress.note(event)
-    assert progress.text == "4 of 8 partitions, 4.0 MiB of 8.0 MiB, about 13 s left"
+    assert progress.text == "4 of 8 partitions done, 4.0 MiB of 8.0 MiB, about 13 s left"
     assert (progress.share, progress.left_ms) == (0.5, 13_000)
 
 
 def test_a_resumed_move_counts_the_partitions_that_arrived_earlier():
     progress = JobProgress({("a", number): MIB for number in range(3, 8)}, {("a", number): MIB for number in range(3)})
     progress.note(wave(1, 2, 3, 4))
-    assert progress.text == "3 of 8 partitions, 3.0 MiB of 8.0 MiB"
+    assert progress.text == "3 of 8 partitions done, 3.0 MiB of 8.0 MiB"
     progress.note(Progressed("partition", 1, 3, MIB, 2 * MIB))
-    assert progress.text == "3 of 8 partitions, 4.0 MiB of 8.0 MiB"
+    assert progress.text == "3 of 8 partitions done, 4.0 MiB of 8.0 MiB"
 
 
 def test_other_plans_advance_by_their_steps():

@@ -191,7 +191,7 @@ def test_a_value_with_a_schema_is_edited_as_json_and_encoded(node, monkeypatch):
             dash.wait_for("all records")
             dash.wait_for('{"n":1}')
             dash.press("e")
-            dash.wait_for("JSON, sent encoded with a registry schema")
+            dash.wait_for("value will be encoded with a registry schema")
             dash.press("down", "end", "2", "ctrl+r")
             dash.wait_for('the value is encoded with schema id 1: {"n":12}')
             in_shell(confirm(dash, "y go ahead"))

@@ -99,7 +99,8 @@ def test_a_deletion_is_previewed_for_a_user_who_sees_neither_size_nor_readers(no
     run_command(*deny.split(), "-b", node.address)  # cannot be verified, since that needs the denied right
     done = run_command("topic", "delete", "secret", "--dry-run", "-b", node.address)
     assert done.code == 0
-    assert "topic secret has an unknown size (not permitted); no consumer group visible to you reads it" in done.out
+    impact = "topic secret has an unknown size (you lack permission); no consumer group visible to you reads it"
+    assert impact in done.out
 
 
 @pytest.mark.parametrize(

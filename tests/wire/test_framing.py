@@ -58,7 +58,7 @@ def test_a_type_or_version_from_the_future_is_kept_word_for_word(frame: bytes) -
         (b"\x01\x02", "varint"),
         (TOPIC_RECORD + b"!!", "2 extra bytes follow the TopicRecord"),
         (TOPIC_RECORD[:-1], "TopicRecord v0"),
-        (b"\x01\x02\x00\x7fshort", "longer than its message"),
+        (b"\x01\x02\x00\x7fshort", "longer than its Kafka protocol message"),
     ],
 )
 def test_a_damaged_metadata_record_is_refused_with_the_reason(frame: bytes, sentence: str) -> None:

@@ -123,7 +123,10 @@ def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: Authoriz
         if wider.allowed and own.allowed:
             return own._replace(rules=own.rules + wider.rules, changes=own.changes + wider.changes)
         if wider.allowed or (wider.allowed is None and own.allowed is False):
-            reason = f"the {alternative.operation} operation on the cluster resource is also sufficient: {wider.reason}"
+            reason = (
+                f"the {alternative.operation} operation on the cluster resource is sufficient for {case.operation} on "
+                f"{case.resource_type} {case.resource_name}; on the cluster resource, {wider.reason}"
+            )
             changes = wider.changes if wider.allowed else own.changes
             return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes)
     return own

@@ -43,11 +43,15 @@ class Limit(NamedTuple):
 
 
 LIMITS: Final = {
-    "producer_byte_rate": Limit("bytes", "per broker", "bytes produced per second"),
-    "consumer_byte_rate": Limit("bytes", "per broker", "bytes fetched per second by consumers"),
-    "request_percentage": Limit("percent", "per broker", "request time, in percent of one network or I/O thread"),
-    "controller_mutation_rate": Limit("partitions", "of the controller", "partitions created or deleted per second"),
-    "connection_creation_rate": Limit("connections", "per broker", "new connections per second from an IP address"),
+    "producer_byte_rate": Limit("bytes", "per broker", "limit on bytes produced per second"),
+    "consumer_byte_rate": Limit("bytes", "per broker", "limit on bytes fetched per second by consumers"),
+    "request_percentage": Limit("percent", "per broker", "request time limit, in percent of one network or I/O thread"),
+    "controller_mutation_rate": Limit(
+        "partitions", "of the controller", "limit on partitions created or deleted per second"
+    ),
+    "connection_creation_rate": Limit(
+        "connections", "per broker", "limit on new connections per second from an IP address"
+    ),
 }
 
 

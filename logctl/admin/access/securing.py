@@ -125,13 +125,15 @@ class SecureNodes(NamedTuple):
         return wants._replace(looks=(*wants.looks, Resource("security", self.restart.folder)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        title = f"switch the nodes to security stage {self.stage}"
+        title = f"switch the nodes to security stage '{self.stage}' of the TLS and login setup"
         if not self.restart.nodes:
-            return Plan(title, notes=(f"all nodes are already at security stage {self.stage}",))
+            return Plan(
+                title, notes=(f"all nodes are already at security stage '{self.stage}' of the TLS and login setup",)
+            )
         restarts, folder = self.restart.plan(snapshot), Resource("security", self.restart.folder)
         before = snapshot.states[folder]
         first = f", certificates and a super user named {ADMIN}" if before == {"stage": "off"} else ""
-        sentence = f"store {_MODE}={self.stage}{first} in {folder.name}"
+        sentence = f"store {_MODE}={self.stage} (the stage of the TLS and login setup){first} in {folder.name}"
         store = Step("security.store", sentence, {"folder": folder.name, "stage": self.stage}, about=(folder,))
         effect = (
             "are refused from now on"

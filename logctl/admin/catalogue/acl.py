@@ -149,7 +149,7 @@ def grant(
         )
     spelt = pattern_meant(resources, pattern)
     if not operation:
-        raise UsageError("no operation was named", "name the ACL operation with --operation, such as read or all")
+        raise UsageError("no ACL operation was named", "name the ACL operation with --operation, such as read or all")
     return Grant(tuple(rules_for(principals, resources, operations_of(operation), spelt)))
 
 

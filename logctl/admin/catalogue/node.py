@@ -47,8 +47,8 @@ MachineKafkaHome = Annotated[
 RollingData = Annotated[
     str | None,
     Argument(
-        "Data folder of local nodes, as given to `logctl up`. Default: the machines in the `nodes` list of the context "
-        "in use, or else the connected cluster's data folder.",
+        "Select the local nodes in this data folder, as given to `logctl up`. Default: the nodes on the machines in "
+        "the `nodes` list of the context in use, or else the nodes in the connected cluster's data folder.",
         "DIR",
     ),
 ]

@@ -88,7 +88,8 @@ def diff(
     old: Annotated[
         str | None,
         Argument(
-            "The older version to compare. Default: the version before the latest; with --file, the latest version.",
+            "The older schema version to compare. Default: the version before the latest; with --file, the latest "
+            "version.",
             "OLD",
         ),
     ] = None,
@@ -251,8 +252,9 @@ def compatibility(
     level: Annotated[
         Literal[_Level, "default"],
         Argument(
-            "The new compatibility level: BACKWARD, BACKWARD_TRANSITIVE, FORWARD, FORWARD_TRANSITIVE, FULL, "
-            "FULL_TRANSITIVE, NONE, or `default` for the registry's level.",
+            "The new compatibility level of the subjects, or with --global of the schema registry: BACKWARD, "
+            "BACKWARD_TRANSITIVE, FORWARD, FORWARD_TRANSITIVE, FULL, FULL_TRANSITIVE, NONE, or `default` to unset "
+            "the level.",
             "COMPATIBILITY",
             missing="no compatibility level was named",
             missing_hint="to see the current compatibility levels, run `logctl schema settings`",
@@ -271,7 +273,8 @@ def mode(
     mode: Annotated[
         Literal["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", "default"],
         Argument(
-            "The new mode: READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, or `default` for the registry's mode.",
+            "The new mode of the subjects, or with --global of the schema registry: READWRITE, READONLY, "
+            "READONLY_OVERRIDE, IMPORT, or `default` to unset the mode.",
             "REGISTRY-MODE",
             missing="no schema registry mode was named",
             missing_hint="to see the schema registry's current modes, run `logctl schema settings`",

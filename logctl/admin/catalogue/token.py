@@ -65,7 +65,7 @@ def create(
     ] = None,
     mechanism: Annotated[
         Literal["SCRAM-SHA-256", "SCRAM-SHA-512"],
-        Argument("SASL mechanism for logging in with the token; the listener must enable it."),
+        Argument("SASL mechanism for logging in with the delegation token; the listener must enable it."),
     ] = "SCRAM-SHA-512",
 ) -> Operation:
     """Create a delegation token: temporary credentials, for example for a batch job.

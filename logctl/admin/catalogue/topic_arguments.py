@@ -7,10 +7,11 @@ from typing import Annotated
 from logctl.admin.changes.arguments import Argument
 
 TopicPatterns = Annotated[
-    tuple[str, ...], Argument("Topic names or shell patterns ('order*'). Default: all topics.", "TOPIC")
+    tuple[str, ...], Argument("Select topics by name or shell pattern ('order*'). Default: all topics.", "TOPIC")
 ]
 TopicRegex = Annotated[
-    str | None, Argument("Topic names or regular expressions, as in Apache Kafka's tools.", "REGEX,...", "--topic")
+    str | None,
+    Argument("Select topics by name or regular expression, as in Apache Kafka's tools.", "REGEX,...", "--topic"),
 ]
 ExcludeInternal = Annotated[bool, Argument("Leave out internal topics, such as __consumer_offsets.")]
 PartitionNumbers = Annotated[

@@ -37,7 +37,7 @@ class _Limit(NamedTuple):
 def disk_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
     """A remedy that deletes most of a topic comes last, unless the topic is growing."""
     quota, moves = _quota_remedies(evidence, volume), _move_remedies(evidence, volume)
-    show = read_remedy("show the log directories", ["logdir", "list"])
+    show = read_remedy("show the log directories of all brokers", ["logdir", "list"])
     local = evidence.retention.get(volume.topic or "", RetentionRules()).local
     if local is not None and not local.frees_space:
         label = "resume uploads to remote storage"
@@ -180,7 +180,7 @@ def _quota_remedies(evidence: Evidence, volume: FillingVolume) -> list[Remedy]:
     if evidence.producer_quota is not None and evidence.producer_quota.rate <= 2 * rate:
         return []
     limits = {"producer_byte_rate": size_setting(rate)}
-    label = f"slow ALL producers to {limits['producer_byte_rate']}/s"
+    label = f"slow ALL producers to {limits['producer_byte_rate']}/s per client id and broker"
     return [change_remedy(label, "quota set", limits=limits, client_defaults=True)]
 
 

@@ -37,7 +37,7 @@ def _disk_filling(evidence: Evidence, volume: FillingVolume, unexplained: Unexpl
         "critical" if volume.left_s is not None and volume.left_s <= _IMMINENT_S else severity_of(found, "warning"),
         f"broker {volume.brokers[0]}",
         _title(volume),
-        f"{_culprit_text(volume)}{late}; {size_text(volume.free_bytes)} free",
+        f"{_culprit_text(volume)}{late}; {size_text(volume.free_bytes)} free on the broker's disk",
         hint=_hint(evidence, volume),
         effects=effects_of(found),
         remedies=disk_remedies(evidence, volume),
@@ -65,7 +65,7 @@ def _is_freeing(volume: FillingVolume) -> bool:
 
 
 def _culprit_text(volume: FillingVolume) -> str:
-    freeing = f"disk space is being freed ({size_text(volume.freeing_bytes)})"
+    freeing = f"disk space is being freed ({size_text(volume.freeing_bytes)} still to go)"
     if volume.topic_rate:
         growing = f"topic {volume.topic} grows by {rate_text(volume.topic_rate)}"
         return f"{growing}; {freeing}" if _is_freeing(volume) else growing

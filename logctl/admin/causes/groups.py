@@ -65,7 +65,7 @@ def _merged(causes: Sequence[Cause]) -> Cause:
         "cluster",
         f"{len(causes):,} more groups {_PLURAL_TITLES[kind]}",
         listed(found["subject"].removeprefix("group ") for found in causes),
-        remedies=[read_remedy("list the groups by lag", ["group", "lag", "--summary"])],
+        remedies=[read_remedy("list all consumer groups by lag", ["group", "lag", "--summary"])],
     )
 
 
@@ -219,9 +219,10 @@ def _lost(backlog: Backlog) -> Cause | None:
         f"Group {backlog.group} has lost unread records",
         f"{counted(lost, 'record')} of {'topic' if len(numbers) == 1 else 'topics'} {listed(numbers)} "
         "deleted before being read",
-        hint="auto.offset.reset decides where the consumers resume; 'latest' also skips the remaining records",
+        hint="after unread records are deleted, auto.offset.reset decides where the group's consumers resume; "
+        "'latest' also skips the unread records that still exist",
         effects=_partition_effects(behind),
-        remedies=[_reset("reset the group to the earliest offset", backlog, topics, to_earliest=True)],
+        remedies=[_reset("move the consumer group to the earliest offset", backlog, topics, to_earliest=True)],
     )
 
 

@@ -55,12 +55,15 @@ class RecordPosition(TypedDict):
 
 class Remedy(TypedDict):
     label: str
-    command: Annotated[str, "the suggested command line, without the options that select the cluster"]
-    change: Annotated[str | None, "name of the suggested command, such as 'node start'; null if the command only reads"]
-    arguments: Annotated[
-        dict[str, Any], "arguments of the suggested command, by name; the user must supply each null argument"
+    command: Annotated[str, "the health remedy's command line, without the options that select the cluster"]
+    change: Annotated[
+        str | None,
+        "the cluster change that the health remedy makes, as a command name such as 'node start'; null if none",
     ]
-    record: Annotated[RecordPosition | None, "position of the record that the suggested command prints"]
+    arguments: Annotated[
+        dict[str, Any], "arguments of the health remedy's command, by name; the user must supply each null argument"
+    ]
+    record: Annotated[RecordPosition | None, "topic, partition and offset of the record that the health remedy prints"]
 
 
 class Cause(TypedDict):

@@ -86,9 +86,9 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
                 sentence, hint = f"the query {' and '.join(facts)}", f"`logctl query describe {query.id}`"
                 findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, f"see {hint}"))
     if unassigned:
-        several = f"{len(unassigned):,} of the continuous queries"
-        which = f"query {unassigned[0][0].id}" if len(unassigned) == 1 else several
-        findings.append(_warning(_SERVICE, f"no SQL service runs {which}", unassigned[0][1].advice))
+        several = f"{len(unassigned):,} continuous queries are"
+        which = f"query {unassigned[0][0].id} is" if len(unassigned) == 1 else several
+        findings.append(_warning(_SERVICE, f"{which} not run by any SQL service", unassigned[0][1].advice))
     return findings
 
 
@@ -111,7 +111,10 @@ def query_causes(unexplained: Unexplained) -> Iterator[Cause]:
         event = "drops new records as late" if finding.sentence.startswith(WATERMARK_AHEAD) else "has stopped"
         title, detail = f"Query {query_id} {event}", finding.sentence
         yield cause("query-stopped", "warning", finding.subject, title, detail, hint=finding.hint, remedies=remedies)
-    for subject, title in ((_SERVICE, "No SQL service runs"), (_DEFINITIONS, "SQL definitions cannot be read")):
+    for subject, title in (
+        (_SERVICE, "No SQL service runs"),
+        (_DEFINITIONS, "The cluster's SQL definitions cannot be read"),
+    ):
         yield from _joined_cause(unexplained, subject, title)
 
 

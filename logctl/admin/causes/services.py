@@ -177,9 +177,10 @@ def _local_fault(service: LocalService) -> tuple[str, str]:
     subject = f"the local service {service.name}"
     forget = f"remove the service from this machine's service list with `logctl service stop {service.name}`"
     if service.state == "died":
-        return f"{subject} has died", restart_hint(service)
+        return f"the local service named {service.name} has died", restart_hint(service)
     if service.state == "failed":
-        return f"{subject} has failed to start: {service.problem}", f"{service.advice}, or {forget}"
+        message = f"the local service named {service.name} has failed to start: {service.problem}"
+        return message, f"{service.advice}, or {forget}"
     return f"{subject}{_HAS_PROBLEM}{service.problem}", service.advice or ""
 
 
@@ -226,7 +227,7 @@ def _is_of_service(finding: HealthFinding) -> bool:
 def _connector_cause(finding: HealthFinding) -> Cause:
     name = finding.subject.removeprefix(_CONNECTOR)
     remedies = [
-        change_remedy("restart failed connectors and tasks", "connector restart", connectors=[name], failed=True),
+        change_remedy("restart the failed connectors and tasks", "connector restart", connectors=[name], failed=True),
         read_remedy("describe the connector", ["connector", "describe", *(["--"] if name[0] == "-" else []), name]),
     ]
     title = f"Connector {name} has failed"
@@ -246,7 +247,7 @@ def _many_connectors(failed: Sequence[HealthFinding]) -> Cause:
         hint=failed[0].hint,
         effects=effects[1:],
         remedies=[
-            change_remedy("restart failed connectors and tasks", "connector restart", failed=True),
+            change_remedy("restart the failed connectors and tasks", "connector restart", failed=True),
             read_remedy("list the connectors", ["connector", "list"]),
         ],
     )
@@ -257,9 +258,11 @@ def _service_cause(finding: HealthFinding, kind: ServiceKind) -> Cause:
         level: Level = "warning" if finding.serious else "info"
         title, error = f"The {kind.title} was not checked", finding.obstacle
         return cause("service-unchecked", level, finding.subject, title, error.message, hint=error.hint)
-    remedy = read_remedy("list this machine's services", ["service", "list"])
+    remedy = read_remedy("list this machine's logctl services", ["service", "list"])
     if finding.subject.startswith(_LOCAL):
-        remedy = read_remedy("show the service's log", ["service", "logs", finding.subject.removeprefix(_LOCAL)])
+        remedy = read_remedy(
+            f"show the log of {finding.subject}", ["service", "logs", finding.subject.removeprefix(_LOCAL)]
+        )
     has_problem = finding.sentence.startswith(f"the local {finding.subject}{_HAS_PROBLEM}")
     cannot_write = finding.sentence.startswith(_NO_WRITES)
     state = "refuses writes" if cannot_write else "has a problem" if has_problem else "does not answer"

@@ -52,7 +52,7 @@ _TASKS: Final = {
     "read": _TierEvent("remote reads fail", "tier-failing", "Reads from remote storage fail", _CHECK_STORE),
     "local retention": _TierEvent("local retention fails", "tier-failing", "Local retention fails", _CHECK_STORE),
     "follower": _TierEvent(
-        "new replicas cannot start", "tier-failing", "New replicas of tiered topics cannot start", _CHECK_STORE
+        "new replicas cannot start", "tier-failing", "New replicas of tiered topics cannot catch up", _CHECK_STORE
     ),
     "deletion": _TierEvent("deletions fail", "tier-failing", "Deletions in remote storage fail", _CHECK_STORE),
     "metadata": _TierEvent(
@@ -206,7 +206,7 @@ def _replica_findings(status: TierStatus, topics: Mapping[str, Topic]) -> Iterat
         factors = {name: _least_replicas(topics[name]) for name in status.topics if name in topics}
         if (wanted := max(factors.values(), default=0)) > least:
             safest = max(factors, key=factors.__getitem__)
-            rest = f": {least} per partition, while the tiered topic {safest} has {wanted}"
+            rest = f": {METADATA_TOPIC} has {least} per partition, while the tiered topic {safest} has {wanted}"
             found = _finding(_FEW_REPLICAS, f"topic {METADATA_TOPIC}", rest)
             command = f"logctl topic alter {METADATA_TOPIC} --replication-factor {wanted}"
             yield found._replace(hint=f"run `{command}` to {found.hint}")

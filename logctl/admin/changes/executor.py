@@ -417,7 +417,7 @@ class _Run:
         while sentences := self._findings(step):
             if self._halt is None and (first or self._deadline.expired):
                 refusal = f"{NOT_STARTED}: {step.sentence}, because {'; '.join(sentences)}"
-                hint = "run `logctl audit resume` when `logctl cluster health` shows that the failed check passes"
+                hint = f"run `logctl audit resume` when `logctl cluster health` checks pass: {', '.join(step.gates)}"
                 self._halt = Declined(refusal, hint)
             if self._halt is not None:
                 return
@@ -445,7 +445,7 @@ class _Run:
     def _obstacle(self, step: Step) -> LogctlError | None:
         """Why the step is not begun; None when it may be."""
         if self._halt is None and self._deadline.expired and (self._accepted or self._failed or self._doubtful):
-            self._halt = DeadlineExceeded(f"the change timed out after {self._deadline.timeout_s:g} s")
+            self._halt = DeadlineExceeded(f"plan '{self._plan.title}' timed out after {self._deadline.timeout_s:g} s")
         if self._halt is not None:
             return self._halt
         before = self._doubtful.union(self._failed)

@@ -113,7 +113,8 @@ class JournalledPlan:
         if self.undone_by is not None and self.undone_whole:
             raise Declined(
                 f"plan {self.plan_id} cannot be {verb}: it was undone by plan {self.undone_by}",
-                f"to try to restore the changes of plan {self.plan_id}, run `logctl audit undo {self.undone_by}`",
+                f"to try to reapply plan {self.plan_id}, undo the plan that reverted it: "
+                f"run `logctl audit undo {self.undone_by}`",
             )
 
     # -- one entry after the other -----------------------------------------------------------------------------------

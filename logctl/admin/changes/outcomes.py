@@ -74,7 +74,10 @@ def _renewed(name: str, seen: Mapping[str, Any]) -> str:
 
 def _program(name: str, seen: Mapping[str, Any]) -> str:
     home = f" in {seen['kafka_home']}" if seen.get("kafka_home") else ""
-    return f"the node on {name} now runs broker engine {seen['engine']}{home} from executable {seen['executable']}"
+    return (
+        f"the node on {name} now runs broker engine {seen['engine']}{home}, "
+        f"started by the logctl executable with digest {seen['executable']}"
+    )
 
 
 def _token(name: str, seen: Mapping[str, Any]) -> str:
@@ -84,7 +87,9 @@ def _token(name: str, seen: Mapping[str, Any]) -> str:
 _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "partition": _elected,
     "node": _set_aside,
-    "security": lambda name, seen: f"security stage {seen['stage']} is saved for the nodes in folder {name}",
+    "security": lambda name, seen: (
+        f"security stage '{seen['stage']}' of the TLS and login setup is saved for the nodes in folder {name}"
+    ),
     "token": _token,
     "token-file": lambda name, seen: f"{_token(name, seen)}; the token's client properties are in {name}",
     "process": lambda name, seen: f"node {name.partition('@')[0]} is running",
@@ -129,8 +134,12 @@ def _offsets_and_limits(after: Mapping[str, Any]) -> list[str]:
 
 
 def progress_text(event: Progressed) -> str:
-    """'3 of 12 partitions, 1.2 GiB of 4.0 GiB, about 2 min left, throttled to 10 MiB/s'."""
-    parts = [f"{event.done} of {counted(event.total, event.noun)}" if event.total else f"no {event.noun} to wait for"]
+    """'3 of 12 partitions done, 1.2 GiB of 4.0 GiB, about 2 min left, throttled to 10 MiB/s'."""
+    parts = [
+        f"{event.done} of {counted(event.total, event.noun)} done"
+        if event.total
+        else f"this step has no {event.noun} left to wait for"
+    ]
     if event.total_bytes:
         parts.append(f"{size_text(event.done_bytes)} of {size_text(event.total_bytes)}")
     if event.left_s is not None and event.done < event.total:

@@ -201,7 +201,10 @@ def _wants(node: _Node) -> Wants:
     node.only("topics configs settings looks")
     topics = None if "topics" in node.mapping() and node["topics"].value is None else node["topics"].texts()
     settings = [_known(one, _is_entity, "is not a kind of resource with settings") for one in node["settings"].each()]
-    looks = [_known(one, OBSERVERS.__contains__, "is not a valid resource kind here") for one in node["looks"].each()]
+    looks = [
+        _known(one, OBSERVERS.__contains__, "is not a kind of resource whose state a plan can check")
+        for one in node["looks"].each()
+    ]
     return Wants(topics, node["configs"].flag(), False, tuple(Entity(*one) for one in settings), tuple(looks))
 
 

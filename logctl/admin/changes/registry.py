@@ -170,7 +170,10 @@ def changes_of(noun: str) -> dict[str, RegisteredChange]:
     found = entries_of(noun, RegisteredChange) if is_noun(noun) else {}
     if not found:
         known = tuple(dict.fromkeys(entry.noun for entry in changes()))
-        raise UsageError(f"`{noun}` is not a command group that changes the cluster", _near(noun, known))
+        raise UsageError(
+            f"cannot plan a change: `{noun}` is not the name of a command group that changes the cluster",
+            _near(noun, known),
+        )
     return found
 
 
@@ -178,7 +181,9 @@ def find(noun: str, verb: str) -> RegisteredChange:
     """Raises UsageError, with a verb that looks alike, where there is none."""
     found = changes_of(noun)
     if verb not in found:
-        raise UsageError(f"`{noun} {verb}` is not a command that changes the cluster", _near(verb, found))
+        raise UsageError(
+            f"cannot plan a change: `{noun} {verb}` is not a command that changes the cluster", _near(verb, found)
+        )
     return found[verb]
 
 

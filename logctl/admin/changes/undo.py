@@ -115,7 +115,11 @@ def _no_way_back(step: Step, gone: set[int]) -> str:
         return "this step of the plan is irreversible"
     if missing := sorted(gone & _nodes_needed(step.undo)):
         ids = ", ".join(map(str, missing))
-        return f"node {ids} has left the cluster" if len(missing) == 1 else f"nodes {ids} have left the cluster"
+        return (
+            f"reversing this step of the plan needs node {ids}, which has left the cluster"
+            if len(missing) == 1
+            else f"reversing this step of the plan needs nodes {ids}, which have left the cluster"
+        )
     is_lost = secrets_missing(concealed(step.undo.arguments))
     return "the value to restore is a secret, which is not kept in the audit journal" if is_lost else ""
 

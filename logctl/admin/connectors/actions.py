@@ -48,7 +48,8 @@ def _config(present: Mapping[str, str], arguments: Arguments) -> dict[str, str]:
     for key, value in changed.items():
         if HIDDEN in value:
             raise UsageError(
-                f"connector {arguments['name']}: setting {key} contains the placeholder {HIDDEN} instead of a secret",
+                f"connector {arguments['name']}: setting {key} contains the literal text {HIDDEN!r} instead of a "
+                "secret",
                 "write the real secret in the connector setting, or refer to a config provider such as ${env:NAME}",
             )
     return {key: value for key, value in present.items() if key not in arguments["unset"]} | changed

@@ -132,7 +132,7 @@ class ChangeOffsets(NamedTuple):
             raise OperationFailed(f"cannot {title}: the connector is {connector.instance.state}, not stopped", hint)
         if self.offsets is not None and _has_secret(after, unmistakable(connector.secrets)):
             hint = "remove all of the connector's offsets with `logctl connector reset-offsets`"
-            message = f"cannot {title}: a partition or an offset contains a secret, or the placeholder {HIDDEN}"
+            message = f"cannot {title}: a partition or an offset contains a secret, or the literal text {HIDDEN!r}"
             raise UsageError(message, hint)
         before = {partition: present.get(partition) for partition in after}
         restore = {"name": name, "offsets": before}
@@ -168,7 +168,9 @@ def _differing(wanted: Offsets, seen: Offsets) -> dict[str, str | None]:
 
 def store_offsets(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, State]:
     if _has_secret(arguments["offsets"]):
-        raise UsageError(f"an offset of connector {arguments['name']} has the placeholder {HIDDEN} instead of a secret")
+        raise UsageError(
+            f"an offset of connector {arguments['name']} has the literal text {HIDDEN!r} instead of a secret"
+        )
     check_offsets(api, arguments["name"], arguments["offsets"])
     return _changed(api, arguments["name"], arguments["offsets"], "set")
 
@@ -186,7 +188,7 @@ def _changed(api: ConnectApi, name: str, wanted: Offsets, verb: str) -> tuple[st
         while not api.deadline.expired:
             seen = read_offsets(api, name)
             if not (left := _differing(wanted, seen)):
-                message = f"{verb} the offsets of connector {name} in {counted(len(wanted), 'partition')}"
+                message = f"the offsets of connector {name} were {verb} in {counted(len(wanted), 'partition')}"
                 return message, {"offsets": seen}
             if refusal is not None:
                 break
@@ -195,7 +197,8 @@ def _changed(api: ConnectApi, name: str, wanted: Offsets, verb: str) -> tuple[st
     reason = refusal.message if refusal else unconfirmed
     if left is not None and (moved := [_label(partition) for partition in due if partition not in left]):
         raise PartialFailure(
-            f"the offsets of connector {name} were changed in {len(moved)} of {len(due)} partitions: {abridged(moved)}",
+            f"the request changed the offsets of connector {name} in only {len(moved)} of {len(due)} partitions: "
+            f"{abridged(moved)}",
             [f"not changed: {abridged([_label(partition) for partition in left])}: {reason}"],
             "`logctl connector offsets` shows the current offsets; `logctl audit undo last` restores the previous ones",
         )

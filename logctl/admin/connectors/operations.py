@@ -206,8 +206,9 @@ def _unmasked(definition: ConnectorDefinition, present: Connector | None) -> dic
     for key, value in config.items():
         if HIDDEN in value and masked.get(key) != value:
             raise UsageError(
-                f"connector {definition.name}: setting {key} contains the placeholder {HIDDEN} instead of a secret",
-                "write the setting's value including the secret, or refer to a config provider such as ${env:NAME}",
+                f"connector {definition.name}: setting {key} contains the literal text {HIDDEN!r} instead of a secret",
+                f"write the real secret in connector setting {key}, or refer to a config provider such as "
+                "${env:NAME}",
             )
     return {key: clear[key] if HIDDEN in value else value for key, value in sorted(config.items())}
 

@@ -86,7 +86,8 @@ class Connector(NamedTuple):
         if not self.failures:
             return ""
         first, *others = self.failures
-        return f"{first.label}{f' and {len(others)} more' if others else ''} failed: {first.cause}"
+        more = f" plus {len(others)} more of the connector's instances" if others else ""
+        return f"{first.label}{more} failed: {first.cause}"
 
 
 def root_cause(trace: str) -> str:

@@ -80,7 +80,7 @@ def made(
 
     for field, value in (("guard", guard), ("colour", colour)):
         if value is not None and value not in _KNOWN[field]:
-            raise UsageError(f"--{field} must be one of {', '.join(_KNOWN[field])}, not {value}")
+            raise UsageError(f"--{field} must be one of {', '.join(_KNOWN[field])}; got {value!r}")
     properties = {given.name: anchored(given.name, given.value) for given in from_flags(pairs)}
     named = [bootstrap_servers, properties.get("bootstrap.servers"), properties.get("metadata.broker.list")]
     if command_config is not None:

@@ -165,7 +165,8 @@ def check_setting(name: str, value: str) -> None:
         )
     if name in _OWN_FIELDS:
         raise UsageError(
-            f"{name} cannot be given as a setting, because each node in the context has a field for it",
+            f"{name} cannot be given as a setting, because it comes from `{_OWN_FIELDS[name]}` in the node's entry "
+            "in the context",
             f"set `{_OWN_FIELDS[name]}` in the node's entry under `nodes:` instead",
         )
     refuse_secret(name, value)

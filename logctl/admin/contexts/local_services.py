@@ -37,7 +37,7 @@ def local_urls(kind: ServiceKind, cluster: Cluster, approach: Approach, deadline
     if urls := [service.url for service in instances if service.state == "running" and service.url]:
         return urls
     latest = instances[-1]
-    message = f"the {kind.title} does not answer: the local service {latest.name}"
+    message = f"the {kind.title} does not answer: the local service named {latest.name}"
     if latest.state == "died":
         raise LocalServiceDown(f"{message} has died", restart_hint(latest))
     if latest.state == "failed":

@@ -99,7 +99,7 @@ class LagVerdict(NamedTuple):
         return None if self.commit_rate is None or self.produce_rate is None else self.produce_rate - self.commit_rate
 
 
-_WITHIN_COMMITS: Final = "the lag is at most the number of records produced in two commit intervals"
+_WITHIN_COMMITS: Final = "the group's lag is at most the number of records produced in two commit intervals"
 """There is no backlog, so a time to catch up would only measure the noise of the two rates."""
 _NO_COMMIT: Final = LagVerdict(None, "the group has no committed offset")
 _EMPTY: Final = LagVerdict("ok", "there are no records to read")
@@ -210,11 +210,11 @@ def _keeps_up(points: _Whole, lag: int) -> tuple[Word | None, str]:
         return "ok", _WITHIN_COMMITS
     empty = sum(point.lag == 0 for point in points)
     if empty * 2 >= len(points):
-        return "ok", "the lag is zero most of the time"
+        return "ok", "the group's lag is zero most of the time"
     middle = len(points) // 2
     earlier, later = (min(point.lag for point in half) for half in (points[:middle], points[middle:]))
     if later < earlier and commit_rate > produce_rate:
-        return "ok", f"the lag fell from {earlier} to {counted(later, 'record')}"
+        return "ok", f"the group's lag fell from {earlier} to {counted(later, 'record')}"
     if len(points) < 3:
         return None, f"{counted(lag, 'record')} unread; a lag trend needs more samples"
     return "warning", f"the group is consuming, but its lag of {counted(lag, 'record')} is not shrinking"

@@ -68,7 +68,10 @@ def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sent
         held = {key(at): current[at] for at in offsets if at in current}
         before = {"state": state["state"], "offsets": held}
     change = Change(resource, before, {"offsets": {key(at): offset for at, offset in offsets.items()}})
-    back = Undo("group.delete", f"delete group {group}, which did not exist before", {"group": group}, Risk.DESTRUCTIVE)
+    back = Undo(
+        "group.delete", f"delete group {group}, which was created by setting its offsets",
+        {"group": group}, Risk.DESTRUCTIVE,
+    )  # fmt: skip
     if state is not None:
         arguments = _arguments(group, kind, {at: current.get(at) for at in offsets})
         back = Undo("group.set_offsets", f"set group {group} back to its earlier offsets", arguments, Risk.DISRUPTIVE)
@@ -88,13 +91,13 @@ def _arguments(group: str, kind: str | None, offsets: Mapping[TopicPartition, in
 
 
 def moves_text(current: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> str:
-    """'orders-0 5 -> 0 (-5), orders-1 - -> 0', the first few of them."""
+    """'orders-0 5 -> 0 (-5), orders-1 no offset -> 0', the first few of them."""
     parts = []
     for at, offset in list(offsets.items())[:_NAMED]:
         if at in current:
             parts.append(f"{key(at)} {current[at]} -> {offset} ({offset - current[at]:+})")
         else:
-            parts.append(f"{key(at)} - -> {offset}")
+            parts.append(f"{key(at)} no offset -> {offset}")
     return ", ".join(parts) + _more(len(offsets))
 
 

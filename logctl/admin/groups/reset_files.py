@@ -101,7 +101,7 @@ def _columns(titles: list[str], where: str) -> list[int]:
     """Where the cells of a row stand under the titles. `group lag -o csv` calls the offset `committed`."""
     offset = "offset" if "offset" in titles else "committed"
     if offset not in titles:
-        hint = f"the offsets file's columns: {', '.join(titles)}"
+        hint = f"add a column `offset` to the offsets file, whose columns are now: {', '.join(titles)}"
         raise UsageError(f"{where}: the offsets file has no column `offset`", hint)
     return [titles.index(name) for name in ("group", "topic", "partition", offset) if name in titles]
 

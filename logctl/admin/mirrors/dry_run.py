@@ -112,8 +112,8 @@ def dry_run(source: Cluster, target: Cluster, definition: MirrorDefinition, dead
             problem = f"topic {topic.target} on the target cluster has records that the mirror did not write"
             rows[topic.source]["reason"] = problem
             hint = (
-                "the mirror would not copy the topic until you run `logctl mirror resume`; "
-                f"delete topic {topic.target} on the target cluster, or use --prefix"
+                f"delete topic {topic.target} on the target cluster, or use --prefix; otherwise the mirror copies to "
+                "that topic only after you accept its existing records with `logctl mirror resume`"
             )
             failures[f"topic {topic.source}"] = OperationFailed(problem, hint)
     deadline.renew()

@@ -137,7 +137,7 @@ def _joined(title: str, plans: Sequence[Plan]) -> Plan:
 
 def _completion_plan(name: str, stage: FailoverStage) -> Plan:
     """As a disruptive step, this step is skipped after any failure."""
-    resource, sentence = failover_resource(name), f"record that the failover of mirror {name} is complete"
+    resource, sentence = failover_resource(name), f"mark the failover of mirror {name} as complete"
     change = Change(resource, failover_state(stage), failover_state(FailoverStage.COMPLETE))
     step = Step("mirror.complete", sentence, {"mirror": name}, Risk.DISRUPTIVE, (resource,))
     return Plan("", (change,), (step,), wants=Wants(looks=(resource,)))

@@ -113,7 +113,7 @@ def group_exceptions(group: str, translations: Sequence[GroupTranslation]) -> li
         f"group {group} has members on the source cluster, so it may read records on both clusters"
         if is_active
         else "",
-        foreign and f"{not_copied} for {foreign}: the target cluster's offsets were not committed by the mirror",
+        foreign and f"{not_copied} for {foreign}: the target cluster has offsets that the mirror did not write",
         missing and f"{not_copied} for {missing}: they cannot be translated to target offsets",
         early and f"group {group} may repeat or miss records in {early}: its offsets are too old to translate exactly",
     ]
@@ -132,13 +132,13 @@ class GroupLoss(NamedTuple):
     def sentence(self) -> str:
         age = duration_text(max(0, now_ms() - self.read_ms))
         parts = [f"the group's offsets were last read from the source cluster {age} ago"]
-        again = f"the group may consume up to {counted(self.read_again, 'record')} again"
-        parts.append(again if self.read_again else "the group consumes no record twice")
+        again = f"after the failover the group may consume up to {counted(self.read_again, 'record')} again"
+        parts.append(again if self.read_again else "after the failover the group consumes no record twice")
         if self.not_copied is None or self.never_read is None:
             parts.append("the number of lost records is unknown")
         elif self.not_copied:
             lost = counted(self.not_copied, "record")
-            parts.append(f"up to {lost} will be lost, {self.never_read:,} of them unconsumed")
+            parts.append(f"up to {lost} will be lost with the source cluster, {self.never_read:,} of them unconsumed")
         else:
             parts.append("no record is known to be lost")
         return "; ".join(parts)

@@ -114,8 +114,8 @@ def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPos
     assert stop.resumed is not None
     is_unread = stop.cause is StopCause.FOREIGN_RECORDS and position is None and not stop.resumed.source_offset
     is_anew = stop.cause is StopCause.TARGET_RECREATED or is_unread
-    start = "the source's first record" if is_anew else f"source offset {stop.resumed.source_offset}"
-    effects = [f"copying continues at {start}"]
+    start = "starts from the beginning" if is_anew else f"continues at source offset {stop.resumed.source_offset}"
+    effects = [f"mirroring of partition {partition_label(partition)} {start}"]
     if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
         effects.append(f"{counted(skipped, 'source offset')} will be skipped and never copied")
     effects += [_EFFECTS[stop.cause]] if stop.cause in _EFFECTS else []

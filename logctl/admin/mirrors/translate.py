@@ -47,18 +47,24 @@ def _translated(
     topic, number = partition
     translation, problem = translator.translate(partition, offset), None
     if translation is None:
-        problem = "the mirror has not started copying this partition"
+        problem = f"the mirror has not started copying partition {topic}-{number}"
         problem = or_near(problem, [topic], {name for name, _ in positions})
     elif translation.accuracy is Accuracy.AHEAD:
         reached = positions[partition].source_offset
-        problem = f"the record at this offset is not copied yet: the mirror has only reached source offset {reached}"
+        problem = (
+            f"the record at source offset {offset} of {topic}-{number} is not copied yet: the mirror has only reached "
+            f"source offset {reached}"
+        )
     elif translation.accuracy is Accuracy.BEFORE_MAP and mirror.definition.reverses:
         earlier = mirror.definition.reverses
-        problem = f"the source offset is before this mirror's start offset, which is where mirror {earlier} ended"
+        problem = (
+            f"source offset {offset} of {topic}-{number} cannot be translated exactly: mirror {mirror.name} starts at "
+            f"a later offset, where the earlier mirror {earlier} ended"
+        )
     elif translation.accuracy is Accuracy.BEFORE_MAP:
         problem = (
-            "the source offset is too old to translate exactly; a consumer that starts at the target offset shown may "
-            "repeat records, but skips none that were copied"
+            f"source offset {offset} of {topic}-{number} is too old to translate exactly; a consumer that starts at "
+            f"target offset {translation.offset} may repeat records, but skips none that were copied"
         )
     return {
         "name": f"{topic}-{number}",

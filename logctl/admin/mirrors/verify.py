@@ -209,7 +209,9 @@ class _MirrorVerifier:
         if (found := counts.first_difference) is not None:
             row["verdict"], row["problem"] = "differs", found.sentence
             if skipped and found.kind == "missing":  # the map does not show which offsets were given up
-                row["problem"] = f"{found.sentence}; {counted(skipped, 'offset')} skipped by `mirror resume`"
+                row["problem"] = (
+                    f"{found.sentence}; the cause may be the {counted(skipped, 'offset')} skipped by `mirror resume`"
+                )
             row["first_difference"] = {
                 "kind": found.kind,
                 "partition": place[1],
@@ -226,9 +228,9 @@ class _MirrorVerifier:
 
 def _reasons(row: VerifiedCopy) -> str:
     reasons = [
-        (row["expired"], "record", "removed by retention on only one cluster"),
-        (row["compacted"], "record", "removed by compaction on only one cluster"),
-        (row["unmapped"], "record", "too old for the mirror to match source and target offsets"),
+        (row["expired"], "record", "not compared: removed by retention from the source or the target"),
+        (row["compacted"], "record", "not compared: removed by compaction from the source or the target"),
+        (row["unmapped"], "record", "not compared: too old for the mirror to match source and target offsets"),
         (row["skipped"], "offset", "skipped by `mirror resume`"),
     ]
     return "; ".join(f"{counted(number, noun)} {reason}" for number, noun, reason in reasons if number)

@@ -26,7 +26,10 @@ _SENTENCES: Final[dict[DifferenceKind, str]] = {
     "key_missing": (
         "the target topic lacks the newest record of a key (source offset {source}, target offset {target})"
     ),
-    "key_extra": "a record key remains only in the target topic (source offset {source}, target offset {target})",
+    "key_extra": (
+        "the target topic still has a record key that is gone from the source topic (the key's newest record was at "
+        "source offset {source}, target offset {target})"
+    ),
 }
 
 

@@ -71,7 +71,7 @@ ALERTS: Final = (
     AlertRule("NodeNotReady", "warning", _MEDIUM, "logctl_node_ready{@node}", "== 0", f"Node {_NODE} is not ready"),
     AlertRule(
         "BrokerDown", "warning", _MEDIUM, f"max by (@cluster) ({_MISSING_BROKERS})", f"> 0 {_UNLESS_NODE_DOWN}",
-        "Brokers that are offline, or do not answer the metrics exporter: {{ $value }}",
+        "Number of brokers that are offline, or do not answer the metrics exporter: {{ $value }}",
     ),
     AlertRule(
         "NoController", "critical", _MEDIUM, cluster_counts.CONTROLLERS, "== 0",
@@ -83,15 +83,17 @@ ALERTS: Final = (
     ),
     AlertRule(
         "OfflinePartitions", "critical", _SHORT, cluster_counts.OFFLINE, "> 0",
-        "Partitions without a leader: {{ $value }}", "logctl partition list --offline CLUSTER",
+        "Number of partitions without a leader: {{ $value }}", "logctl partition list --offline CLUSTER",
     ),
     AlertRule(
         "UnderMinIsrPartitions", "critical", _MEDIUM, cluster_counts.UNDER_MIN_ISR, "> 0",
-        "Partitions below min.insync.replicas: {{ $value }}", "logctl partition list --under-min-isr CLUSTER",
+        "Number of partitions below min.insync.replicas: {{ $value }}",
+        "logctl partition list --under-min-isr CLUSTER",
     ),
     AlertRule(
         "UnderReplicatedPartitions", "warning", _LONG, cluster_counts.UNDER_REPLICATED, "> 0",
-        "Partitions with a replica out of sync: {{ $value }}", "logctl partition list --under-replicated CLUSTER",
+        "Number of partitions with a replica out of sync: {{ $value }}",
+        "logctl partition list --under-replicated CLUSTER",
     ),
     AlertRule(
         "DiskFilling", "warning", _LONG, _USED, "> 0.85",
@@ -133,7 +135,7 @@ ALERTS: Final = (
     AlertRule(
         "CriticalHealthFinding", "critical", _MEDIUM,
         'max by (@cluster, check) (logctl_health_findings{@exporter, severity="critical"})', "> 0",
-        "Critical findings of the health check {{ $labels.check }}: {{ $value }}",
+        "Number of critical findings of the health check {{ $labels.check }}: {{ $value }}",
     ),
     AlertRule(
         "ClusterUnreachable", "critical", _MEDIUM, "max by (@cluster) (logctl_exporter_up{@exporter})", "== 0",
@@ -167,7 +169,7 @@ ALERTS: Final = (
     AlertRule(
         "MirrorStopped", "critical", _MEDIUM,
         "sum by (@cluster, mirror) (logctl_mirror_stopped_partitions{@service})", "> 0",
-        "Partitions that mirror {{ $labels.mirror }} has stopped copying: {{ $value }}",
+        "Number of partitions that mirror {{ $labels.mirror }} has stopped copying: {{ $value }}",
         "logctl mirror status CLUSTER -- <mirror>",
     ),
     AlertRule(

@@ -106,7 +106,7 @@ def _declined(folder: Path, states: Mapping[str, _FileState]) -> Declined:
         return ", ".join(name for name, state in states.items() if state in wanted)
 
     return Declined(
-        f"no file was written: {folder} has files that were edited, or that logctl did not write: "
+        f"no file was written: folder {folder} has files that were edited, or that logctl did not write: "
         f"{names('conflicting')}",
         f"add --overwrite to back up and replace {names('conflicting', 'edited')}; or name another "
         "folder and merge the differences",

@@ -71,7 +71,7 @@ class CancelMoves(NamedTuple):
             place_text((topic, number)) for topic, numbers in (self.places or {}).items() for number in numbers or ()
         ]
         resting = [name for name in named if name not in moving]
-        return plan._replace(notes=(f"partitions not being reassigned: {listed(resting)}",) if resting else ())
+        return plan._replace(notes=(f"no reassignment to cancel for: {listed(resting)}",) if resting else ())
 
     def _restoration(self, snapshot: Snapshot, chosen: list[HeldPartition]) -> Plan:
         left_over = [one for one in claims_in(snapshot) if one.is_left_over]

@@ -98,7 +98,7 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
     for move in without_room:
         needed.update(dict.fromkeys(move.adding, move.size_bytes))
     if needed:
-        sizes = listed(f"{size_text(size)} on broker {broker}" for broker, size in sorted(needed.items()))
+        sizes = listed(f"{size_text(size)} of replicas for broker {broker}" for broker, size in sorted(needed.items()))
         yield ClosedGate("disk", f"the new replicas do not fit with {RESERVE_PERCENT}% of each disk kept free: {sizes}")
 
 

@@ -152,7 +152,7 @@ class _SeenReplicas:
             if size is None and broker in self._with_failed_dir:
                 return f"a log directory of broker {broker} has failed"
             if usable_bytes is not None and usable_bytes < rest.size_bytes:
-                return f"the disk of broker {broker} has no room for the rest of the partition"
+                return f"the disk of broker {broker} has no room to finish copying a reassigned partition"
         return ""
 
 

@@ -41,7 +41,7 @@ class ListedUnevenTopic(TypedDict):
 
 
 class ListedReassignmentPlan(TypedDict):
-    name: Annotated[str, "the goal of the reassignment"]
+    name: Annotated[str, "the reassignment's title: a phrase that describes its purpose"]
     partitions: Annotated[int, "number of partitions whose replicas change"]
     copied_bytes: int
     least_bytes: Annotated[

@@ -60,7 +60,7 @@ class Reassign(NamedTuple):
         plan = joined_plans(report["name"], parts, snapshot.cluster_id)
         if not plan.steps:
             warnings = tuple(dict.fromkeys((*plan.warnings, *report["risks"])))
-            return plan._replace(notes=(f"{plan.title}: no replica has to move",), warnings=warnings)
+            return plan._replace(notes=(f"no replica has to move in order to {plan.title}",), warnings=warnings)
         report["risks"] = [risk for risk in report["risks"] if risk not in plan.warnings]
         return plan._replace(summary=summary_lines(report) if found.waves else ())
 

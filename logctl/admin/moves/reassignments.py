@@ -126,7 +126,7 @@ def _alter(
 
 def _outcome(place: TopicPartition, result: Any, *, cancels: bool) -> LogctlError | None:
     if result is None:
-        return OperationFailed(f"the cluster reported no result for {place_text(place)}")
+        return OperationFailed(f"the cluster reported no result for the reassignment request for {place_text(place)}")
     if result.error_code in (errors.NONE, errors.NO_REASSIGNMENT_IN_PROGRESS):  # it has ended meanwhile
         return None
     verb = "cancel the reassignment of" if cancels else "move"

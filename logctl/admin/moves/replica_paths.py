@@ -64,4 +64,4 @@ class CancelLogDirMoves(NamedTuple):
             )
             for partition, broker, _, current, _ in self.replicas
         )
-        return Plan("cancel moves between log directories", (), steps, cluster_id=snapshot.cluster_id)
+        return Plan("cancel replica moves between log directories", (), steps, cluster_id=snapshot.cluster_id)

@@ -159,7 +159,7 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
         resume = "run `logctl audit resume` if the reassignment was interrupted"
         yield f"moves not started: {listed(item['waiting'])}; {resume}"
     if item["differing"]:
-        yield f"partitions deleted or not on the planned brokers: {listed(item['differing'])}"
+        yield f"partitions that no longer exist, or differ from the reassignment plan: {listed(item['differing'])}"
     if item["throttled_topics"]:
         yield f"topics still throttled: {listed(item['throttled_topics'])}; see `logctl reassign throttle show`"
 

@@ -224,11 +224,11 @@ class CapabilityItem(TypedDict):
     key: int
     offered: Literal["yes", "partly", "no"]
     purpose: Annotated[str, "what the Kafka API is used for"]
-    since: Annotated[str, "the first Apache Kafka release with the API"]
-    lowest: Annotated[int | None, "lowest API version supported by all brokers that offer the API"]
+    since: Annotated[str, "the first Apache Kafka release with this Kafka API"]
+    lowest: Annotated[int | None, "lowest API version supported by all brokers that offer the Kafka API"]
     highest: int | None
-    lacked_by: Annotated[list[int], "ids of the brokers that do not offer the API"]
-    commands: Annotated[list[str], "the logctl commands that need the API"]
+    lacked_by: Annotated[list[int], "ids of the brokers that do not offer the Kafka API"]
+    commands: Annotated[list[str], "the logctl commands that need the Kafka API"]
     sentence: str
 
 

@@ -141,7 +141,10 @@ class Decommission(NamedTuple):
 
     def _sentence(self, wave: Wave) -> str:
         leaving = [move for move in wave if self.node_id in move.before]
-        further = f"{counted(len(wave) - len(leaving), 'partition')} on other brokers to keep topics evenly spread"
+        further = (
+            f"{counted(len(wave) - len(leaving), 'partition')} that node {self.node_id} does not hold, "
+            "to keep topics evenly spread"
+        )
         if not leaving:
             return f"reassign {further}"
         others = sorted({broker for move in leaving for broker in move.after})
@@ -224,8 +227,12 @@ class Decommission(NamedTuple):
         if self.only_drain:
             return f"node {self.node_id} holds no replicas"
         if snapshot.uses_zookeeper:
-            state = "stop the broker now" if self.node_id in snapshot.brokers else "the broker is not running"
-            return f"broker {self.node_id} holds no replicas, and with ZooKeeper it need not be unregistered: {state}"
+            state = (
+                "stop the broker now"
+                if self.node_id in snapshot.brokers
+                else "the broker is not running, so nothing is left to do"
+            )
+            return f"broker {self.node_id} holds no replicas, and with ZooKeeper it need not be unregistered; {state}"
         host = snapshot.brokers[self.node_id].address.host
         raise Declined(
             f"node {self.node_id} holds no replicas, but runs on {host} and cannot be stopped from this machine",
@@ -364,7 +371,7 @@ def _refuse_while_it_holds(cluster: Cluster, node_id: int, deadline: Deadline) -
     if mine:
         raise Declined(
             f"node {node_id} was assigned new replicas during the decommission: {summary(mine)}",
-            f"run `logctl node decommission {node_id} --drain` to move the node's new replicas to other brokers",
+            f"run `logctl node decommission {node_id} --drain` to move all of the node's replicas to other brokers",
         )
 
 

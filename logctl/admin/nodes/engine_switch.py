@@ -48,8 +48,8 @@ LOSSES: Final = {
 METRICS_WARNINGS: Final = {
     "apache": "nodes stop serving logctl's metrics after the switch to Apache Kafka: if Prometheus scrapes the nodes, "
     "repeat `logctl metrics setup` afterwards, or the alert LogctlNodeDown fires",
-    "logctl": "a node with metrics.listener serves metrics after the switch to logctl's engine: repeat "
-    "`logctl metrics setup` afterwards, so that Prometheus scrapes the node",
+    "logctl": "a node with metrics.listener starts to serve logctl's metrics after the switch from Apache Kafka to "
+    "logctl's engine: repeat `logctl metrics setup` afterwards, so that Prometheus scrapes the node",
 }
 
 

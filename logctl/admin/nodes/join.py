@@ -117,7 +117,7 @@ def wait_until_in(cluster: Cluster, node_id: int, deadline: Deadline, *, is_brok
             why = _why_not_in(cluster, node_id, deadline, is_broker)
         except LogctlError as failure:
             if not deadline.expired:
-                why = f"could not be checked ({failure.message})"
+                why = f"is still not confirmed to have joined the cluster ({failure.message})"
         if not why:
             return
         if deadline.expired:

@@ -97,7 +97,7 @@ def blocked_by(
                 unwritable[name] += 1
     effects = []
     if offline:
-        effects.append(f"{_partitions_text(offline)} cannot be read or written")
+        effects.append(f"{_partitions_text(offline)} would be unavailable for reads and writes")
     if unwritable:
         effects.append(f"{_partitions_text(unwritable)} will refuse writes with acks=all")
     if unknown:
@@ -120,7 +120,10 @@ def majority_lost(node_id: int, voters: Collection[int], caught_up: Collection[i
     absent = sorted(set(voters) - {node_id, *caught_up})
     if node_id not in voters or len(voters) < 3 or 2 * (len(voters) - 1 - len(absent)) > len(voters):
         return []
-    return [f"the metadata quorum has no majority (voters that are down or behind: {', '.join(map(str, absent))})"]
+    return [
+        "the metadata quorum would have no majority "
+        f"(ids of the voters that are down or behind: {', '.join(map(str, absent))})"
+    ]
 
 
 def accepted_effects(effects: Mapping[int, list[str]], blocking: bool) -> tuple[str, ...]:

@@ -25,7 +25,8 @@ from logctl.tier.metadata_configs import KEEPS_ALL
 from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 
 _ON_MACHINES: Final = TierObstacle(
-    "Apache Kafka needs Aiven's tiered storage plugin, which logctl does not install on other machines",
+    "the node would be restarted on Apache Kafka without Aiven's tiered storage plugin, "
+    "which logctl does not install on the inventory's machines",
     f"unpack the plugin into a folder DIR on each machine, and set {PLUGIN_PATH}=DIR/* in the node's settings file",
 )
 

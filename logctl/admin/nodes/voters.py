@@ -196,8 +196,8 @@ def refuse_minority(quorum: Mapping[str, Any], node_id: int) -> None:
         gone = ", ".join(sorted(rest.keys() - set(map(str, alive))))
         raise Declined(
             f"without node {node_id} the quorum would lose its majority: it needs {needed} of {len(rest)} voters "
-            f"alive and has {len(alive)}; down or lagging: {gone}",
-            f"first start the down or lagging voters ({gone}), or remove one of them from the quorum",
+            f"alive and has {len(alive)}; ids of the down or lagging voters: {gone}",
+            f"first start the down or lagging voters (node ids: {gone}), or remove one of them from the quorum",
         )
 
 

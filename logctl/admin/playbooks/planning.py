@@ -237,23 +237,25 @@ class PlaybookPlanner:
         self, step: PlaybookStep, act: CheckAct, key: str, title: str, variables: PlaybookVariables
     ) -> PlannedStep:
         waits = f"waits up to {duration_text(int(act.deadline_s * 1000))} for the condition " if act.deadline_s else ""
+        action = f"the step {waits or 'checks the condition '}{act.condition.text}"
         behind = self._unforeseen or self._projected
         if act.question is not None and (behind or waits):
-            return self._question_later(key, title, f"{waits}{act.condition.text}", bool(waits))
+            return self._question_later(key, title, action, bool(waits))
         variables = variables.with_rows(act, self._session)
         holds = variables.truth(act.condition, self._session)  # also for a forecast, which shows the error
         if behind and variables.reads_cluster(act.condition):
             if waits:
                 self._unforeseen = key
             moment = "after the step's health checks" if behind == key else f"after step {behind}"
-            return PlannedStep(key, title, CHECKED, (f"{waits}{act.condition.text}, evaluated {moment}",))
+            return PlannedStep(key, title, CHECKED, (f"{action}, evaluated {moment}",))
         state = "holds now" if holds else "does not hold now"
         if not holds and waits:
             self._unforeseen = key
         elif not (holds or self.projection or step.on_failure == CONTINUE):
             otherwise = "" if act.otherwise is None else shown(variables.filled(act.otherwise, self._session))
-            return PlannedStep(key, title, REFUSED, tuple(filter(None, (f"{act.condition.text} {state}", otherwise))))
-        return PlannedStep(key, title, CHECKED, (f"{waits}{act.condition.text}, which {state}",))
+            refusal = f"the step's condition {act.condition.text} {state}"
+            return PlannedStep(key, title, REFUSED, tuple(filter(None, (refusal, otherwise))))
+        return PlannedStep(key, title, CHECKED, (f"{action}, which {state}",))
 
     def _question_later(self, key: str, title: str, condition: str, waits: bool) -> PlannedStep:
         """The question is not asked now: it may read whole topics, and its result would be out of date."""
@@ -340,7 +342,7 @@ def _with_retries(planned: PlannedStep, step: PlaybookStep) -> PlannedStep:
 
 def _depends(earlier_key: str, key: str) -> str:
     if earlier_key == key:
-        return "the playbook step depends on the health checks in its `gate`"
+        return f"what playbook step {key} will do is known only after the health checks in its `gate` pass"
     return f"the playbook step depends on the outcome of step {earlier_key}"
 
 

@@ -325,7 +325,7 @@ class PlaybookRun:
             yield PlaybookRetries(key, f"{failed}; trying again in {step.retry_delay_s:g} s")
             self._now(step.retry_delay_s).deadline.pause(step.retry_delay_s)
             if self._session.deadline.cancelled:
-                raise Cancelled("the playbook run was cancelled between two attempts")
+                raise Cancelled(f"the playbook run was cancelled between two attempts of step {key}")
 
     def _note(self, record: PlaybookStepRecord, *sentences: str) -> PlaybookStepChanged:
         self._writes.step(record)

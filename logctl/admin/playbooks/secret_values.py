@@ -40,7 +40,8 @@ def evaluate(
         "to see the error, test the expression with a dummy text parameter in place of the secret"
     )
     raise OperationFailed(
-        f"an expression that reads a secret ({', '.join(secret)}) failed or gave an invalid value", hint
+        f"a playbook expression that reads a secret (variable: {', '.join(secret)}) failed or gave an invalid value",
+        hint,
     )
 
 

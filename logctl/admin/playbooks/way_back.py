@@ -119,7 +119,7 @@ def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBa
     key, title = one.done.key, one.done.title
     if one.step.undo:
         yield PlannedStep(
-            key, title, LATER, ("the playbook step is undone by its `undo` steps",), risk=worst(one.step.undo)
+            key, title, LATER, (f"the rollback will run the `undo` steps of step {key}",), risk=worst(one.step.undo)
         )
     elif isinstance(one.step.act, RemoteAct):
         yield PlannedStep(key, title, STAYS, (NO_WAY_BACK,))

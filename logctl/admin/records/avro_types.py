@@ -238,7 +238,7 @@ class BytesType(TypeCodec):
         elif isinstance(value, str) and max(value, default="") <= "\xff":
             self.write_bytes(writer, value.encode("latin-1"))
         else:
-            raise expected("a default value of Latin-1 characters", value)
+            raise expected("Latin-1 characters in the Avro field's default value", value)
 
 
 class EnumType(TypeCodec):

@@ -204,4 +204,6 @@ def read_zigzag(data: bytes, position: int) -> tuple[int, int]:
         if byte < 0x80 and value < 1 << 64:
             return (value >> 1) ^ -(value & 1), position + count + 1
     is_short = len(data) < position + 10
-    raise DataMisfit("the record data ends too early" if is_short else "a varint has more than 64 bits")
+    raise DataMisfit(
+        "the record data ends too early" if is_short else "in the record data, a varint has more than 64 bits"
+    )

@@ -52,7 +52,11 @@ def _coordinator(serde: CoordinatorRecordSerde) -> Decoder:
         if isinstance(key, UnknownRecord):
             return Decoded(f"Unknown record type {key.api_key} at offset {record.offset}, skipping.", None)
         if isinstance(value, UnknownRecord):
-            return Decoded(f"Error at offset {record.offset}, skipping. Unknown version {version} of its value", None)
+            return Decoded(
+                f"Error at offset {record.offset}, skipping. "
+                f"Unknown schema version {version} of the coordinator record's value",
+                None,
+            )
         shown = {"type": str(key.api_key), "data": json_form(key, 0)}
         if value is None:
             return Decoded(shown, "<DELETE>")

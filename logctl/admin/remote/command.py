@@ -224,6 +224,7 @@ def joined(arguments: Sequence[str]) -> tuple[str, ...]:
     """The command that was given as a list. Raises UsageError for one text, which would need a shell to take apart."""
     if isinstance(arguments, str):
         raise UsageError(
-            "a command must be a list of arguments, not a string", "to run a shell command, write ['sh', '-c', TEXT]"
+            "a command to run on the inventory's machines must be a list of arguments, not a string",
+            "to run a shell command, write ['sh', '-c', TEXT]",
         )
     return tuple(arguments)

@@ -10,15 +10,27 @@ from logctl.admin.listings.listing import Listing
 
 class MachineDifference(TypedDict):
     node: Annotated[str, "name of the machine in the inventory"]
-    file: Annotated[str, "what differs: 'settings' file, systemd 'unit', or an unformatted log 'directory'"]
-    path: Annotated[str, "path of the differing file on the machine"]
-    line: Annotated[int | None, "number of the differing line in the machine's file; null if the file lacks the line"]
+    file: Annotated[
+        str,
+        "what on the machine differs from the inventory: the node's 'settings' file, its systemd 'unit', "
+        "or a log 'directory' that still needs formatting",
+    ]
+    path: Annotated[str, "path of the settings file, systemd unit or log directory that differs from the inventory"]
+    line: Annotated[
+        int | None,
+        "number of the line in the node's settings file or systemd unit that differs from the inventory; "
+        "null if there is no such line",
+    ]
     name: Annotated[
-        str, "the setting, systemd unit entry or log directory that differs, or 'engine'; '(file)' for a missing file"
+        str,
+        "the setting, systemd unit entry or log directory that differs from the inventory; "
+        "'engine' for the choice of logctl or Apache Kafka; '(file)' for a missing file",
     ]
     machine: Annotated[str | None, "the setting's value on the machine, with secrets masked; null if not set there"]
     inventory: Annotated[str | None, "the setting's value according to the inventory; null if it gives none"]
-    applied: Annotated[bool, "whether `logctl node install` would change the machine to match the inventory"]
+    applied: Annotated[
+        bool, "true: a future `logctl node install` would apply the inventory's value; false: the machine's would stay"
+    ]
 
 
 def _value(field: str) -> Column:

@@ -81,7 +81,8 @@ def wait_until_listening(
     while True:
         pid, listening = _probe(nodes, host, closed)
         if pid == "0" or pid != first_pid:
-            raise ServiceEnded(f"{host.name}: the process of systemd unit {host.service} ended after its start", hint)
+            message = f"{host.name}: the process of systemd unit {host.service} ended during startup"
+            raise ServiceEnded(message, hint)
         closed = [listener for listener in closed if listener[0] not in listening]
         if not closed and watch.expired:
             return skipped

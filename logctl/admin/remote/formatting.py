@@ -55,7 +55,7 @@ def with_loss(
     lacks += "; if the data disk is only unmounted, mount it instead of formatting"
     if cluster is None:
         loss = f"{lacks}. The cluster did not answer, so the node's replicas are unknown: "
-        loss += "any partition without another in-sync replica loses its records"
+        loss += "if the node is formatted, any partition without another in-sync replica loses its records"
         return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
     held = held_by(int(host.node_id or 0), cluster, {})
     only = [item for item in held if not {*item.partition.isr, *(item.partition.elr or ())}.difference(emptied)]
@@ -63,8 +63,8 @@ def with_loss(
         names = listed([place_text(item.place) for item in only], _NAMED_PARTITIONS)
         extent = "" if machine.cluster_id is None else ", unless they are in the node's other directories"
         loss = f"{lacks}. {counted(len(only), 'partition')} had no other in-sync replica: {names}"
-        loss += f". The records of these partitions are lost{extent}"
+        loss += f". If the node is formatted, the records of these partitions are lost{extent}"
         return formatting._replace(risk=Risk.DESTRUCTIVE, loss=loss)
     if held:
-        lacks += f". The node copies its {counted(len(held), 'replica')} from other brokers"
+        lacks += f". If formatted, the node copies its {counted(len(held), 'replica')} from other brokers"
     return formatting._replace(risk=Risk.DISRUPTIVE, loss=lacks) if held or machine.settings_text else formatting

@@ -292,7 +292,7 @@ def _handover(node: PlannedNode, unit: _PlannedFile, run_as: str) -> dict[str, A
             if run_as not in (owner := node.machine.owners.get(path, run_as), "root"):
                 raise OperationFailed(
                     f"the data in {path} on {host.name} belongs to user {owner}, but the node would run as {run_as}",
-                    f"add --run-as {owner}, or make {run_as} the owner of the files in {path}",
+                    f"add --run-as {owner}, or make user {run_as} the owner of the files in {path}",
                 )
         return None
     if (user := unit.present.get("User", "root")) == run_as:

@@ -117,7 +117,8 @@ done
 
 _CHECK_FORMATTED: Final = """
 for folder; do
-    [ -e "$folder/meta.properties" ] || { echo "$folder is no longer formatted" >&2; exit 1; }
+    [ -e "$folder/meta.properties" ] ||
+        { echo "the meta.properties file of the existing log directory $folder has disappeared" >&2; exit 1; }
 done
 """
 """A disk may have been unmounted since the preview, or since the run that is resumed."""
@@ -212,7 +213,7 @@ def answer_of(done: RemoteDone, host: RemoteHost) -> dict[str, Any]:
     if done.cut:
         raise OperationFailed(
             f"{done.host}: the node's settings file and systemd unit are too large to read (over 1 MiB)",
-            f"check the size of the node's settings file and systemd unit in {host.home}",
+            f"shorten the node's settings file and systemd unit in {host.home} to well under 1 MiB in total",
         )
     answer: dict[str, Any] = json.loads(done.stdout)
     return answer
@@ -270,7 +271,7 @@ def _set_up_user(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, A
 
 
 def _hand_over(nodes: RemoteNodes, host: RemoteHost, old: str, new: str, paths: Sequence[str]) -> None:
-    run_script(nodes, host, _HAND_OVER, [old, new, *paths], f"cannot make {new} the owner of the node's files")
+    run_script(nodes, host, _HAND_OVER, [old, new, *paths], f"cannot make user {new} the owner of the node's files")
 
 
 def _roll_back(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any], error: OperationFailed) -> None:
@@ -339,7 +340,8 @@ def _set_up(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) 
         pairs = [word for pair in files for word in pair]
         run_script(nodes, host, _CHECK_READABLE, [arguments["run_as"], *pairs], "the node would fail to start")
     if arguments.get("checks_settings"):
-        run_script(nodes, host, _CHECK_SETTINGS, words, "the node would not start with the new settings")
+        failure = "a pre-check found that the running node would not start with the new settings"
+        run_script(nodes, host, _CHECK_SETTINGS, words, failure)
     words += [arguments["cluster_id"], *arguments["directories"], "--", *arguments["flags"]]
     if arguments.get("has_admin"):
         password = SiteSecurity(arguments["cluster_id"]).password()

@@ -233,7 +233,8 @@ class RemoteNodes:
 
         def task(host: RemoteHost) -> _Task:
             command = RemoteCommand(_log_command(host, lines, since_s, follow), host.sudo)
-            return _Task(command, finish=_checked(f"cannot read the log of {host.service}"), keep_bytes=1 << 12)
+            failure = f"cannot read the log of service {host.service} with `{command.arguments[0]}`"
+            return _Task(command, finish=_checked(failure), keep_bytes=1 << 12)
 
         return self._all(names, task, FOREVER_S if follow else timeout_s)
 

@@ -95,7 +95,7 @@ class NodeProgram(NamedTuple):
 
     def __str__(self) -> str:
         home = f" in {self.flags.kafka_home}" if self.flags.kafka_home else ""
-        return f"{ENGINE_NAMES[self.flags.engine]}{home} and the executable {self.executable}"
+        return f"{ENGINE_NAMES[self.flags.engine]}{home} and the executable with digest {self.executable}"
 
 
 class Installation(NamedTuple):
@@ -112,7 +112,7 @@ def _unit_of(nodes: RemoteNodes, host: RemoteHost) -> str:
     if "ExecStart" not in unit_entries(text):
         raise OperationFailed(
             f"{host.name} has no systemd unit {path} that was written by `logctl node install`",
-            "for nodes installed in another way, use `logctl node restart --rolling --before COMMAND`",
+            "for nodes not installed by `logctl node install`, use `logctl node restart --rolling --before COMMAND`",
         )
     return text
 
@@ -284,7 +284,7 @@ class _ReplacedService(RemoteService):
         installed = installation_of(self.nodes, self.host)
         if installed.program != self._wanted or not installed.is_running:
             raise OperationFailed(
-                f"{self.host.name}: the restarted node does not run {self._wanted}",
+                f"{self.host.name}: the restarted node does not run the planned program ({self._wanted})",
                 f"check the node's systemd unit with `systemctl cat {self.host.service}` on the machine",
             )
 

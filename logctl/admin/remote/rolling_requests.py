@@ -46,7 +46,8 @@ class RollingTarget(NamedTuple):
 
     def local(self, session: Session) -> RestartNodes:
         if not all(node.isdecimal() for node in self.nodes):
-            raise UsageError(f"{' '.join(self.nodes)} is not a list of node ids", "give each node id as a whole number")
+            message = f"the argument {' '.join(self.nodes)!r} is not a list of node ids"
+            raise UsageError(message, "give each node id as a whole number")
         nodes = RestartRequest(tuple(map(int, self.nodes)), self.options, self.data).resolve(session)
         return nodes._replace(facts=nodes.facts._replace(accepted=self.accepted))
 
@@ -64,7 +65,7 @@ class RollingRestart(NamedTuple):
         if self.target.ssh and self.target.data is not None:
             raise UsageError(
                 "--data cannot be combined with --ssh or --before",
-                "use --data for nodes on this machine, and --ssh or --before for nodes on other machines",
+                "use --data to restart nodes on this machine, or --ssh (implied by --before) to restart remote nodes",
             )
 
     def resolve(self, session: Session) -> Operation:

@@ -82,7 +82,7 @@ def earlier_files(folder: Path) -> set[str]:
     if not (folder / MANIFEST).exists():
         if folder.exists() and any(folder.iterdir()):
             raise UsageError(
-                f"{folder} is not empty, and holds no earlier schema export",
+                f"the folder {folder} is not empty, and holds no earlier schema export",
                 "export the schemas to a new or empty folder",
             )
         return set()

@@ -222,7 +222,7 @@ class _ComparedImport(NamedTuple):
                 refuse_mode(snapshot, None)
             changes.append(Change(GLOBAL, {name: found[name] for name in wanted}, wanted))
             steps += [setting_step(None, key, found[key], wanted[key], Risk.DISRUPTIVE, force=True) for key in wanted]
-        notes = () if steps else (f"the registry already has everything in the export {directory}",)
+        notes = () if steps else (f"the registry already has everything in the export folder {directory}",)
         wants = Wants(looks=tuple(change.resource for change in changes))
         return Plan(f"import {directory}", tuple(changes), tuple(steps), notes, tuple(warnings), wants=wants)
 
@@ -237,7 +237,7 @@ class _ComparedImport(NamedTuple):
         lines += [f"... and {counted(len(self.gaps) - len(lines), 'more subject')}"] * (len(self.gaps) > len(lines))
         arguments = {**undoing, "digest": self.export.digest(), "keep_global": self.request.keep_global, "diff": lines}
         size = f"{counted(len(self.gaps), 'subject')} with {counted(len(added), 'new version')}"
-        back = f"permanently delete the {counted(len(added), 'version')} imported from {directory}"
+        back = f"permanently delete the {counted(len(added), 'version')} imported from the folder {directory}"
         back += ", and restore the subjects' previous settings"
         undo = Undo(f"{IMPORT_KIND}.revert", back, undoing, Risk.DESTRUCTIVE)
         is_override = any(gap.settings[name] for gap in self.gaps for name in gap.new_settings)

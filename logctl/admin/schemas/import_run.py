@@ -96,7 +96,7 @@ class _Import:
     def _compare(self, digest: str) -> Generator[Event, None, tuple[dict[str, ExportedSubject], list[SubjectGap]]]:
         export = read_export(Path(self._resource.name))
         if export.digest() != digest:
-            message = f"the schema export {self._resource.name} has changed since the plan was made"
+            message = f"the schema export in the folder {self._resource.name} has changed since the plan was made"
             raise StalePlan(message, "repeat the command")
         self._registry.deadline.renew()
         subjects = {subject.name: subject for subject in export.subjects if subject.name in self._before}

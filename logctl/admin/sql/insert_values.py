@@ -87,7 +87,7 @@ def _evaluated(statement: InsertValues, relation: SqlRelation) -> Iterator[duckd
 def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, dry: bool) -> Outcomes:
     relation, statement = relation_from(arguments["relation"]), parse_statement(arguments["statement"])
     if not isinstance(statement, InsertValues):
-        raise ValueError("the plan's SQL statement is not INSERT INTO ... VALUES")
+        raise ValueError("the SQL statement in the saved plan's row insertion step is not INSERT INTO ... VALUES")
     if dry:
         return {}
     assert cluster.opened_with is not None

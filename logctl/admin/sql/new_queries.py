@@ -92,8 +92,8 @@ def table_topics(inputs: Sequence[SqlRelation], *, is_skipping: bool) -> set[str
     for relation in inputs:
         if is_skipping and relation.kind == "STREAM" and relation.topic in whole:
             raise UsageError(
-                f"topic {relation.topic} is the topic of stream {relation.name} and of a table, so it must be read "
-                "from its beginning",
+                f"the query cannot skip earlier records of stream {relation.name}: the query also reads the stream's "
+                f"topic {relation.topic} as a table, which needs all records",
                 "start the query at the earliest offset",
             )
     return whole

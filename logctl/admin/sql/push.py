@@ -50,7 +50,7 @@ _FAILED_EXPRESSION: Final = "an expression is NULL after an overflow, a bad cast
 
 def _affected(count: int, noun: str) -> str:
     """A failed row stays in the result."""
-    return counted(count, noun) + ("" if noun == _FAILED_ROW else " left out")
+    return counted(count, noun) + (" still processed" if noun == _FAILED_ROW else " left out")
 
 
 def push_query(

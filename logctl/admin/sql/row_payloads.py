@@ -106,7 +106,7 @@ def _json_encoder(registered: RegisteredCodec) -> Callable[..., bytes]:
 
 def _not_null(value: Any) -> Any:
     if value is None:
-        raise ValueError("the only key or value column is written unwrapped, and its schema does not allow NULL")
+        raise ValueError("a column that is the record's whole key or whole value is NULL, which its schema forbids")
     return value
 
 

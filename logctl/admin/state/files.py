@@ -232,8 +232,10 @@ def _refuse_conflicts(declared: Declared) -> None:
         thing, owner = thing_of(item.wanted), owners[item.owner]
         if owner.limits(item.kind) and not owner.covers(item.kind, thing):
             raise UsageError(
-                f"{item.where}: {item} is outside the scope of its owner {item.owner}",
-                f"extend `scope.{item.kind}` in the owner's file, or move the declaration to another owner's file",
+                f"{item.where}: {item} is declared under `owner: {item.owner}`, "
+                f"but matches no pattern in that owner's `scope.{item.kind}`",
+                f"add {item} to `scope.{item.kind}` in the state file with `owner: {item.owner}`, "
+                "or declare it in another owner's state file",
             )
         for other in declared.claimants(item.kind, thing):
             if other != item.owner:

@@ -130,7 +130,7 @@ class ApplyState(NamedTuple):
         undeclared = [] if self.delete else [sentence for part in parts for sentence in part.undeclared]
         steps = tuple(_about(step, plan) for plan in plans for step in plan.steps)
         return Plan(
-            f"apply the state declared by {', '.join(owner.name for owner in self.declared.owners)}",
+            f"apply the state files whose owner is {' or '.join(owner.name for owner in self.declared.owners)}",
             _one_for_each(change for plan in plans for change in plan.changes),
             steps,
             () if steps else ("the cluster already matches the declared state",),

@@ -13,7 +13,7 @@ from logctl.admin.listings.text import neutral
 
 class ApplicationThread(TypedDict):
     name: str
-    member: Annotated[str, "the thread's member id in the group"]
+    member: Annotated[str, "the Kafka Streams thread's member id in the application's group"]
     active_tasks: Annotated[
         list[str] | None,
         "ids of the active tasks, as SUBTOPOLOGY_PARTITION; null if not reported, as during a rebalance",

@@ -125,9 +125,12 @@ def choose_topics(
         for topic in doubted[:_NAMED]
     ]
     if len(doubted) > _NAMED:
-        warnings.append(f"{len(doubted) - _NAMED} more topics selected for deletion may not belong to the application")
+        warnings.append(
+            f"in all, {len(doubted)} topics selected for deletion may not belong to "
+            f"Kafka Streams application {application.name}"
+        )
     if left := [topic for topic in internal if topic not in deleted]:
-        warnings.append(f"these internal topics of the application are not deleted: {_some(left)}")
+        warnings.append(f"these internal topics of application {application.name} are not deleted: {_some(left)}")
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
         warnings.append(f"these topics belong to another application, {owner}, and are not deleted: {_some(topics)}")

@@ -51,7 +51,8 @@ class RestoreRequest(NamedTuple):
         for name, value in KEPT_SETTINGS.items():
             if self.create.configs.get(name, value) != value:
                 raise UsageError(
-                    f"a restore needs {name}={value}, so that the cluster neither deletes nor changes restored records",
+                    f"a restore needs {name}={value} on topic {self.create.name}: "
+                    "with another value the cluster could delete or change restored records",
                     f"change {name} after the restore with `logctl config set`",
                 )
 
@@ -105,7 +106,7 @@ class RestoreRequest(NamedTuple):
         source = RestoredBatches(store, selection, (lambda sentence: None) if self.skip_damaged else None)
         first = next((batch for part in selection.ranges for batch in source.of(part)), None)
         if first is None:
-            raise other_records(place, "the remote store has no records of this partition")
+            raise other_records(place, "the partition must be empty, as the remote store has no records for it")
         TargetRecords(session.cluster, place, (0, min(end, first.header.count)), session.deadline).expect(first)
 
 
@@ -212,6 +213,7 @@ def _partition_line(selection: PartitionSelection) -> str:
     start, end = selection.extent
     aborted = f", without {counted(len(set(selection.aborted)), 'aborted transaction')}" if selection.aborted else ""
     return (
-        f"partition {selection.number}: offsets {start} to {end - 1} ({size_text(selection.size_bytes)}){aborted}; "
-        f"new offsets: 0 to at most {sum(part.end_offset - part.start_offset for part in selection.ranges) - 1}"
+        f"partition {selection.number}: the restore copies offsets {start} to {end - 1} "
+        f"({size_text(selection.size_bytes)}){aborted}; new offsets in the target topic: "
+        f"0 to at most {sum(part.end_offset - part.start_offset for part in selection.ranges) - 1}"
     )

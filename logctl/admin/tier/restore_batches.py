@@ -125,7 +125,11 @@ class RestoredBatches:
             self._refuse_index(part.copies[0], marker.header.base_offset, was_dropped)
 
     def _refuse_index(self, manifest: Manifest, offset: int, was_dropped: bool) -> None:
-        effect = "a committed transaction was left out" if was_dropped else "an aborted transaction was restored"
+        effect = (
+            "a committed transaction was left out of the restored records"
+            if was_dropped
+            else "an aborted transaction was restored as readable records"
+        )
         key = objects.key_of(manifest.segment, objects.INDEXES)
         message = (
             f"The transaction index in the remote store's object {key} contradicts the transaction marker "

@@ -109,7 +109,8 @@ class _RestoreRun:
         ends = self._end_offsets(self._target())
         for number in ends.keys() - self._planned.keys():
             if ends[number]:
-                raise other_records((self._topic, number), "the remote store has no records of this partition")
+                detail = "the partition must be empty, as the remote store has no records for it"
+                raise other_records((self._topic, number), detail)
         resumptions = {}
         for selection in selections:
             resumptions[selection.number] = yield from self._compare(selection, ends[selection.number])
@@ -153,7 +154,8 @@ class _RestoreRun:
         held = ranges(self._cluster, [(topic.name, one.number) for one in topic.partitions], False, self._deadline)
         for place, (first, _) in held.items():
             if first:
-                raise other_records(place, f"the records below offset {first} were deleted")
+                detail = f"the records below offset {first} were deleted from the topic, but a restore writes from 0"
+                raise other_records(place, detail)
         return {number: end for (_, number), (_, end) in held.items()}
 
     def _batches(self, selection: PartitionSelection) -> RestoredBatches:

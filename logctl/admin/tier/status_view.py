@@ -66,4 +66,4 @@ def _warnings(problems: Sequence[TierProblem]) -> Iterator[str]:
         error = error_text(first.message, first.hint)
         yield f"broker {first.broker}: the tiered storage {first.task} task{where}{more} fails{since}: {error}"
     if len(alike) > _WARNINGS_SHOWN:
-        yield f"and {counted(len(alike) - _WARNINGS_SHOWN, 'more error')}; `-o json` lists all errors"
+        yield f"{counted(len(alike) - _WARNINGS_SHOWN, 'tiered storage error')} not shown; `-o json` lists all errors"

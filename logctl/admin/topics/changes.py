@@ -198,12 +198,18 @@ def create(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, d
 
 
 _LOST_BY_GROWTH: Final = {
-    "__consumer_offsets": "most groups lose their committed offsets, because group ids map to other partitions",
-    "__transaction_state": (
-        "after partitions are added, most open transactions cannot be committed any more, and earlier producers are "
-        "not fenced"
+    "__consumer_offsets": (
+        "if partitions are added to __consumer_offsets, most groups lose their committed offsets, because group ids "
+        "map to other partitions"
     ),
-    METADATA_TOPIC: "most remote segments become unreadable, because their metadata is looked up in other partitions",
+    "__transaction_state": (
+        "if partitions are added to __transaction_state, most open transactions cannot be committed any more, "
+        "new producers do not fence existing ones with the same transactional id"
+    ),
+    METADATA_TOPIC: (
+        f"if partitions are added to {METADATA_TOPIC}, most remote segments become unreadable, because their metadata "
+        "is looked up in other partitions"
+    ),
 }
 
 

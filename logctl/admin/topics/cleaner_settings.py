@@ -307,7 +307,7 @@ class CloseTriggers(NamedTuple):
             changes.append(Change(resource, {"configs": now}, {"configs": wanted}))
             undo = Undo(
                 "config.change",
-                f"reapply the settings that `logctl compact trigger` left on topic {topic}",
+                f"reapply the temporary compaction settings that `logctl compact trigger` set on topic {topic}",
                 _edits({topic: now}),
             )
             sentence = f"restore the settings of topic {topic} changed by `logctl compact trigger` ({trigger.plan_id})"

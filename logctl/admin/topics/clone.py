@@ -103,7 +103,10 @@ class CloneTopic(NamedTuple):
             if_not_exists=self.if_not_exists,
         )
         plan = create.plan(snapshot)
-        notes = tuple(f"the setting {name} of {self.source} {_NOT_COPIED[name]} and is not copied" for name in left)
+        notes = tuple(
+            f"the clone {self.target} does not get the setting {name} of {self.source}, which {_NOT_COPIED[name]}"
+            for name in left
+        )
         warnings = (*plan.warnings, *notes) if plan.steps else plan.warnings
         return plan._replace(title=f"clone topic {self.source} as {self.target}", warnings=warnings)
 

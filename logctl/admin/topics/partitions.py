@@ -185,7 +185,8 @@ def parse_place(text: str) -> TopicPartition:
     """The partition that `place_text` wrote. Raises UsageError."""
     [(topic, numbers)] = parse_places([text]).items()
     if numbers is None or len(numbers) != 1:
-        raise UsageError(f"{text!r} does not name one partition", "write the partition as TOPIC:PARTITION")
+        message = f"expected a topic with exactly one partition number, but got {text!r}"
+        raise UsageError(message, "write the partition as TOPIC:PARTITION")
     return topic, numbers[0]
 
 

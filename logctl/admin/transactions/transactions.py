@@ -101,8 +101,8 @@ class AbortHanging(NamedTuple):
         if not self.forced:
             raise OperationFailed(
                 f"the transaction is not hanging: {known}, and will end the transaction at its timeout",
-                f"run `logctl txn terminate {before['held_by']}` to end the transaction now, or add --force to abort "
-                "it in this partition only",
+                f"run `logctl txn terminate {before['held_by']}` to end the transaction now, or add --force to "
+                "`logctl txn abort` to abort it in this partition only",
             )
         return (f"{known}; if the transaction commits after this abort, its records in this partition are lost",)
 
@@ -129,7 +129,7 @@ def _place_in(name: str) -> tuple[TopicPartition, int]:
     found = _OPEN_NAME.fullmatch(name)
     if found is None:
         raise UsageError(
-            f"{name!r} does not name an open transaction", "write the transaction as TOPIC-PARTITION@OFFSET"
+            f"{name!r} is not a valid name for an open transaction", "write the transaction as TOPIC-PARTITION@OFFSET"
         )
     return (found[1], int(found[2])), int(found[3])
 

@@ -126,7 +126,7 @@ class DemoCluster:
                     self.sentence = line.strip()
                     self.on_progress(self.sentence)
         if not self._ready.is_set():
-            self._failure = f"the demo did not start: {self.sentence}"
+            self._failure = f"the demo did not start: its process ended with the last message: {self.sentence}"
         elif not self._complete.is_set():
             self._failure = "the demo's process ended before it had added its services"
         self._ready.set()
@@ -136,8 +136,10 @@ class DemoCluster:
 def check_incident(name: str) -> None:
     """Raises UsageError."""
     if name not in INCIDENTS:
-        why = "a full-disk incident would fill this machine's real disk; " if name == "disk" else ""
-        raise UsageError(f"the demo has no incident {name!r}", f"{why}choose from: {', '.join(INCIDENTS)}")
+        why = "simulating a full disk in the demo would fill this machine's real disk; " if name == "disk" else ""
+        raise UsageError(
+            f"the demo has no incident {name!r}", f"{why}choose a demo incident from: {', '.join(INCIDENTS)}"
+        )
 
 
 def stop_nodes(folder: Path) -> None:

@@ -24,7 +24,7 @@ def register(app: typer.Typer) -> None:
     """Add `logctl engine`."""
     engine = typer.Typer(
         no_args_is_help=True,
-        help="List the broker and SQL engines on this machine, and install Apache Kafka or Apache Flink.",
+        help="List the broker engines and SQL engines on this machine, and install Apache Kafka or Apache Flink.",
     )
     engine.command("install")(install_command)
     engine.command("list")(list_command)

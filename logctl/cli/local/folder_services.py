@@ -85,7 +85,7 @@ def parse_services(text: str) -> Wanted:
                 f"--with names the service {kind} twice", f"start more instances of service {kind} with `{command}`"
             )
         if colon and not DEFAULT_PORTS[kind]:
-            raise UsageError(f"--with: the service {kind} has no port", f"write {kind} without a port")
+            raise UsageError(f"--with: the service {kind} does not take a port", f"write {kind} without a port")
         if colon and not (port.isascii() and port.isdecimal() and len(port) <= 5 and int(port) <= 65535):
             raise UsageError(
                 f"--with: {port!r} is not a port", f"give a port number, such as {kind}:{DEFAULT_PORTS[kind]}"
@@ -159,10 +159,10 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
             _record_failed_start(folder, kind, error)
             raise
         if is_secured(folder) and kind == "metrics":
-            warn(f"service {service.name} needs no login: any local user can read the names of topics and groups")
+            warn(f"the {service.name} service needs no login: any local user can read the names of topics and groups")
         elif is_secured(folder) and service.url:
             warn(
-                f"service {service.name} acts as the user admin, and needs no login from users of this machine: "
+                f"the {service.name} service acts as the user admin, and needs no login from users of this machine: "
                 "any local user can reach the cluster through the service"
             )
 

@@ -97,7 +97,8 @@ def choose(folder: Path, asked: StartFlags) -> StartChoice:
     running = [node for node in local_nodes.nodes_in(folder) if node.is_running]
     if running and after != before and (folder / start_options.FILE).exists():
         raise UsageError(
-            f"node {running[0].node_id} is already running with other options: {_differences(before, after)}",
+            f"node {running[0].node_id} is already running, so this command cannot change "
+            f"{_differences(before, after)}",
             "leave out the options that differ from those of the running nodes, "
             f"or stop all nodes first: `logctl down{local_nodes.data_flag(folder)}`",
         )

@@ -337,7 +337,7 @@ def _up_ephemeral(data: Path | None, asked: StartFlags, detach: bool, wait_s: fl
     settings, log_format = asked.settings, asked.log_format or "text"
     if data is not None:
         raise UsageError(
-            "--ephemeral creates its own temporary data folder",
+            "--data cannot be combined with --ephemeral, which creates its own temporary data folder",
             "leave out --data; set TMPDIR to choose the location of the temporary folder",
         )
     prepare_store(None, asked)

@@ -112,7 +112,10 @@ def setup_command(
     note(f"scrape targets of cluster {monitored.name}: {targets}")
     for warning in warnings:
         warn(warning)
-    note("import the dashboard into Grafana; send a running Prometheus SIGHUP to load new rules, or start Prometheus:")
+    note(
+        f"import {folder}/grafana-dashboard.json into Grafana; send a running Prometheus SIGHUP to load new alert "
+        f"rules, or start Prometheus with {folder}/prometheus.yml"
+    )
     flags = (f"--config.file={folder / 'prometheus.yml'}", f"--storage.tsdb.path={folder / 'data'}")
     write(f"{shlex.join(('prometheus', *flags))} --web.listen-address=127.0.0.1:9090\n")
 

@@ -80,7 +80,7 @@ def _resolve(launch: ServiceLaunch, options: Mapping[str, Any], name: str, side:
     service_settings(REGISTRY, call.target, call.approach)  # refuses an invalid URL
     if record_settings(call.target, call.approach).masks:
         raise Declined(
-            f"masking rules apply to the {side} cluster, but a mirror copies records unmasked",
+            f"the mirror cannot run: masking rules apply to the {side} cluster, but a mirror copies records unmasked",
             "run the mirror with contexts that have no masking rules",
         )
     return call

@@ -53,7 +53,7 @@ NodeListeners = Annotated[
         "--listener",
         metavar="NAME://HOST:PORT",
         help="A listener of the new node. Give the option twice: first for clients, then for other nodes. "
-        "Default: ports 9092 and 19092, or free ports on loopback.",
+        "Default: ports 9092 and 19092; on loopback, free ports are chosen if these are in use.",
     ),
 ]
 LogDirectory = Annotated[

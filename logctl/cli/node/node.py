@@ -130,8 +130,8 @@ def start(
     if config is None:
         if settings or engine or flags.given():
             raise UsageError(
-                "a node started by its id always uses the options that `logctl up` stored in the data folder",
-                "give -c, --engine, --heap, --kafka-version and --kafka-home only to `logctl up`, or with --config",
+                "cannot override the options that `logctl up` stored in the data folder when starting a node by its id",
+                "give -c, --engine, --heap, --kafka-version and --kafka-home to `logctl up` or `node start --config`",
             )
         return start_local(options, nodes or [], data, StartFlags(log_format=log_format), detach)
     _refuse_options_of_node_ids(options, detach, data)
@@ -145,16 +145,19 @@ def start(
 def _refuse_options_of_node_ids(options: StartingOptions, detach: bool, data: Path | None) -> None:
     if options.typed:
         raise UsageError(
-            "options such as -b, -C and --dry-run require a node id",
+            "`logctl node start --config` does not accept options such as -b, -C and --dry-run",
             "when you start a node with --config, leave out options such as -b, -C and --dry-run",
         )
     if detach:
         raise UsageError(
-            "--detach requires a node id",
+            "`logctl node start --config` does not accept --detach",
             "leave out --detach: with --config the node runs in the foreground, for a service manager",
         )
     if data is not None:
-        raise UsageError("--data requires a node id", "leave out --data: the --config file sets the log directories")
+        raise UsageError(
+            "`logctl node start --config` does not accept --data",
+            "leave out --data: the --config file sets the log directories",
+        )
 
 
 def _is_apache(engine: str | None, flags: ApacheFlags) -> bool:

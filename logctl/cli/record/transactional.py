@@ -110,7 +110,7 @@ def _abort(transaction: TransactionalProducer, topic: str) -> None:
         pass  # the coordinator has aborted the transaction
     except (LogctlError, KeyboardInterrupt) as error:
         reason = error.message if isinstance(error, LogctlError) else "interrupted"
-        output.note(f"no record was committed in topic {topic}")
+        output.note(f"no record of the producer's transaction was committed in topic {topic}")
         output.warn(
             f"the transaction's abort was not confirmed ({reason}); read_committed consumers of topic {topic} may wait "
             "until the transaction times out, or until you run "

@@ -68,7 +68,9 @@ class SentValues(TypedDict):
 
 class VerifyDocument(TypedDict):
     cluster_id: str | None
-    sent: Annotated[SentValues | None, "the comparison with the --sent file; null without --sent"]
+    sent: Annotated[
+        SentValues | None, "counts from comparing the stored record values with the --sent file; null without --sent"
+    ]
 
 
 def _finding(one: FoundFinding) -> str:
@@ -244,7 +246,7 @@ def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | 
         (result.lost, "lost", result.lost_lines),
         (result.duplicated, "duplicated", result.duplicated_lines),
         (result.reordered, "out of order", []),
-        (result.strangers, "not in the --sent file", []),
+        (result.strangers, f"other stored record{'' if result.strangers == 1 else 's'} not in the --sent file", []),
     )
     parts = [f"{count_text(result.stored)} of {count_text(result.sent)} values in the --sent file are stored as sent"]
     for count, what, lines in counts:

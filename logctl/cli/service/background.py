@@ -95,7 +95,7 @@ def _wait_until_ready(started: Detached, timeout_s: float, early_output: IO[byte
         if failure := failure_line("\n".join(last_error)):
             details += f"; the last error in its log: {failure}"
         raise DeadlineExceeded(
-            f"the service was not ready after {timeout_s:g} s, and was stopped{details}",
+            f"the service {name or 'being started'} was not ready after {timeout_s:g} s, and was stopped{details}",
             "give the service more time to start with --timeout"
             f"{f', or read its log with `logctl service logs {name}`' if name else ''}",
         ) from None

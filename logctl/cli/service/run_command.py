@@ -277,7 +277,10 @@ def _print_unit(kind: str, common: dict[str, Any], prepare: _Prepare) -> None:
     from logctl.cli.service.unit import unit_of
 
     def refuse_prompt(purpose: str) -> str:
-        raise UsageError(f"{purpose}: a systemd unit cannot prompt for a secret", "give the unit's secret as file:PATH")
+        raise UsageError(
+            f"{purpose}: a systemd unit cannot prompt for a secret",
+            f"for a systemd unit, give the secret ({purpose}) as file:PATH",
+        )
 
     call, _ = prepare(refuse_prompt)
     write(unit_of(common["name"] or kind, _words(common, call)))

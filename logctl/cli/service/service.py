@@ -39,9 +39,9 @@ class ListedService(TypedDict):
     ]
     pid: Annotated[int | None, "process id; null if the service does not run"]
     url: Annotated[str | None, "the URL at which the service listens; null until the service is ready"]
-    cluster_id: Annotated[str | None, "id of the service's cluster; null until the cluster has answered"]
+    cluster_id: Annotated[str | None, "id of the Kafka cluster that the logctl service uses; null until it answers"]
     bootstrap: Annotated[str, "bootstrap addresses of the cluster"]
-    context: Annotated[str | None, "the context that the service was started with"]
+    context: Annotated[str | None, "the context (saved cluster connection) that the logctl service was started with"]
     data: Annotated[str | None, "the data folder of the `logctl up` command that started the service"]
     started_ms: Annotated[int | None, "start time of the service's process, ms since 1970"]
     log: Annotated[str, "path of the service's log file"]
@@ -168,5 +168,9 @@ def stop_command(
 
 def _unknown(name: str) -> OperationFailed:
     known = ", ".join(service.name for service in services.all_services())
-    hint = f"the services are: {known}" if known else "no service is running on this machine"
-    return OperationFailed(f"there is no logctl service {name} on this machine", hint)
+    hint = (
+        f"the logctl services on this machine are: {known}"
+        if known
+        else "no logctl service (such as a schema registry or Connect worker) is running on this machine"
+    )
+    return OperationFailed(f"there is no logctl service named {name} on this machine", hint)

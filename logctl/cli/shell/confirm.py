@@ -93,7 +93,7 @@ def _show(plan: Plan) -> None:
 def agreed(question: str) -> bool:
     """Whether the operator answers the question with a yes. Raises UsageError without a terminal."""
     if not can_ask():
-        raise UsageError(f"{question}: there is no terminal for the confirmation")
+        raise UsageError(f"there is no terminal for the confirmation prompt '{question}?'")
     return ask_line(f"{question}? [y/N] ").lower() in ("y", "yes")
 
 

@@ -106,9 +106,9 @@ class Account:
         rest = [one.resource for one in self.plan.changes if one.resource not in {*done, *sent}]
         output.note(f"interrupted: {len(done)} of {counted(len(self.plan.changes), 'change')} done and verified")
         if self._under_way is not None:
-            output.note(f"the cluster continues the requested work: {progress_text(self._under_way)}")
-        _list("change accepted, but not verified yet", sent)
-        _list("change not made, or its request not answered yet", rest)
+            output.note(f"the cluster continues the step '{self._sentence}': {progress_text(self._under_way)}")
+        _list("the interrupted command's change was accepted, but not verified yet", sent)
+        _list("not changed by the interrupted command, or outcome unknown (request not answered yet)", rest)
         if self.plan_id is not None:
             output.note(f"hint: {self.how_to_go_on()}")
 

@@ -102,7 +102,7 @@ def _refuse_masks(call: ServiceCall) -> None:
 
     if record_settings(call.target, call.approach).masks:
         raise Declined(
-            "masking rules apply to this cluster, but the SQL service copies records unmasked",
+            "the SQL service cannot run: masking rules apply to this cluster, but the service copies records unmasked",
             "run the SQL service with a context that has no masking rules",
         )
 

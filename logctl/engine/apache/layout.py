@@ -305,7 +305,7 @@ def _refuse_changes(before: ApacheLayout, options: ApacheOptions) -> None:
         if wrong:
             started = f"without {flag}" if now is None else f"with {flag} {now}"
             raise UsageError(
-                f"the cluster runs {started}, and some of its nodes are up",
+                f"{flag} cannot be changed: the cluster runs {started}, and some of its nodes are up",
                 f"omit {flag} to start the stopped nodes unchanged, or stop all nodes first with `logctl down`",
             )
 

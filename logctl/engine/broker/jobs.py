@@ -58,7 +58,7 @@ class PooledJob(Generic[Result]):
         except LogctlError as error:
             return self._report(self._failed, error)
         except JobCancelled:
-            return self._report(self._failed, LogctlError("The broker's background job was cancelled"))
+            return self._report(self._failed, LogctlError("The broker's tiered storage job was cancelled"))
         except Exception as error:  # a fault of ours or of a library must not leave the job running for ever
             return self._report(self._failed, LogctlError(f"A background job failed with an internal error: {error!r}"))
         return self._report(self._done, result)

@@ -72,7 +72,9 @@ def _provider(name: str, known: Mapping[str, str]) -> Callable[[str, str], str]:
         raise _NothingThereError(f"{prefix}class is not set")
     read = _CLASSES.get(class_name.removeprefix(_PACKAGE))
     if read is None:
-        raise _NothingThereError(f"this node has no provider {class_name}, only {_PACKAGE}{{{','.join(_CLASSES)}}}")
+        raise _NothingThereError(
+            f"this node has no provider {class_name} (set in {prefix}class), only {_PACKAGE}{{{','.join(_CLASSES)}}}"
+        )
     start = f"{prefix}param."
     return partial(read, {one.removeprefix(start): text for one, text in known.items() if one.startswith(start)})
 

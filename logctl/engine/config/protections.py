@@ -62,4 +62,4 @@ def replacement_for(setting: SettingDefinition, text: str) -> str | None:
     protection = PROTECTIONS.get(setting.name)
     if protection is None or text.strip() in ("", setting.default, *protection.accepted):
         return None
-    return f"{protection.replacement}; or run Apache Kafka, with --engine apache"
+    return f"{protection.replacement}; or, to keep your {setting.name}, run Apache Kafka, with --engine apache"

@@ -41,7 +41,7 @@ def check_inter_broker_name(settings: Settings) -> None:
     if len(given) == 2 and listener.protocol != settings.text(_PROTOCOL):
         raise UsageError(
             f"{settings.place(_PROTOCOL)}: the inter-broker listener {listener.name} uses {listener.protocol}, "
-            f"not {settings.text(_PROTOCOL)}",
+            f"but {_PROTOCOL} is {settings.text(_PROTOCOL)}",
             f"set either {_NAME} or {_PROTOCOL}, not both",
         )
 

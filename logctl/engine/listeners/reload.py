@@ -78,8 +78,8 @@ class ListenerReload:
                     SecuredListener(self._settings, before.address, before)
                 except UsageError as error:
                     hint = (
-                        "TLS settings stored with `logctl config set` name this keystore or truststore file: "
-                        "put the file back at that path, then start the node"
+                        "TLS settings stored with `logctl config set` name a keystore or truststore file that cannot "
+                        "be loaded: put the file back at its configured path, then start the node"
                     )
                     raise UsageError(error.message, hint) from None
 

@@ -262,7 +262,10 @@ class Recovery:
     def _cut(self, segment: Segment, scanner: Scanner, *, is_last: bool) -> None:
         position, size = scanner.position, segment.size
         lost = size - position
-        note = f"{segment.path('.log')}: {scanner.damage} at position {position}; the last {lost} bytes were cut off"
+        note = (
+            f"{segment.path('.log')}: {scanner.damage} at position {position}; "
+            f"the last {lost} bytes were cut off by log recovery"
+        )
         if not is_last or sound_batch_follows(segment.file(), position, size):
             note += f" and kept as {segment.keep_tail(position)}"
         self._notes.append(note)

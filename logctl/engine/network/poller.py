@@ -84,9 +84,7 @@ class _TickSelector(selectors.DefaultSelector):
                 finally:
                     self.last_callback()
             except Exception as error:
-                self._report(
-                    {"message": "Exception in the event loop's callback for a file descriptor", "exception": error}
-                )
+                self._report({"message": "The node failed to handle input from a socket or pipe", "exception": error})
             timeout_s = until_s - monotonic()
             if self.loop_has_work or timeout_s <= 0:
                 break

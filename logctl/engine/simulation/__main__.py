@@ -63,9 +63,12 @@ def main(arguments: list[str] | None = None) -> int:
         world.run(given.events if isinstance(world, SimulatedNodeWorld) else given.minutes)
     except InvariantViolation as violation:
         invariant, _, detail = str(violation).partition(": ")
-        outcome = f"seed {given.seed}: the invariant '{invariant}' is violated: {detail}"
+        outcome = f"simulation seed {given.seed}: the invariant '{invariant}' is violated: {detail}"
     except Exception as problem:
-        outcome = f"seed {given.seed}: the simulation failed: {problem}\n{''.join(traceback.format_exception(problem))}"
+        outcome = (
+            f"seed {given.seed}: the simulation failed with the exception {problem!r}\n"
+            f"{''.join(traceback.format_exception(problem))}"
+        )
     else:
         outcome = f"seed {given.seed}: every invariant held"
     if given.last:

@@ -82,7 +82,7 @@ class SimulatedClient:
 
     def turn(self) -> None:
         if self.session.timed_out():
-            self.note("gave up", "the request timed out")
+            self.note("gave up", "the simulated client's request to the broker timed out")
             self.session.close()
         elif self.session.connected:
             self.act()

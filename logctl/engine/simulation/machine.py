@@ -299,7 +299,7 @@ class Machine:
         """The process has ended during a change to its disk."""
         survivor = self.disk.survivor()
         power = survivor is not self.disk
-        self._note("power failed" if power else "killed", "in the middle of a change to the disk")
+        self._note("power failed" if power else "node killed", "while the simulated node was modifying its files")
         self.disk = survivor
         self._live = {}
         self._end(power=power)

@@ -135,10 +135,10 @@ class SimulatedJobs:
     def _attempt(self, carry_out: Callable[[], Any], *, writes: bool) -> Any:
         fault, is_hit = self._bucket.faults.get(self.node_id), self._random.random() < 0.4
         if fault == "away" or (fault == "read-only" and writes) or (fault == "refuses some" and is_hit):
-            raise StoreFault(f"The simulated store has failed: {fault}")
+            raise StoreFault(f"The simulated object store has failed with an injected fault: {fault}")
         answer = carry_out()
         if fault == "loses responses" and is_hit:
-            raise StoreFault("The response of the simulated store was lost")
+            raise StoreFault(f"Injected fault: an object store {'write' if writes else 'read'} lost its response")
         return answer
 
     # The store.

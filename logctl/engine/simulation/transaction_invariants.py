@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 COMMIT: Final = "commit"
 ABORT: Final = "abort"
 _ANSWER: Final = "the response to EndTxn"
-_OFFSETS: Final = "the response to OffsetFetch"
+_OFFSETS: Final = "the committed offset in the response to OffsetFetch"
 _LATE_REQUEST_MS: Final = 10_000
 """A request without a response may still be handled for so long, by a node that was suspended."""
 
@@ -67,7 +67,10 @@ class ExpectedTransaction:
     """The number of the transaction at whose offset the input begins."""
 
     def __str__(self) -> str:
-        return f"transaction {self.number} of {self.transactional_id} {tuple(self.producer)}"
+        return (
+            f"transaction {self.number} of {self.transactional_id} "
+            f"(producer id {self.producer.producer_id}, epoch {self.producer.epoch})"
+        )
 
 
 class TransactionLedger(StorageLedger):

@@ -317,7 +317,9 @@ class SimulatedNodeWorld:
         """The process has ended during a change to its disk."""
         survivor = self.disk.survivor()
         with_power = survivor is self.disk
-        self.trace.note("world", "killed" if with_power else "power failed", "while the node was changing its disk")
+        self.trace.note(
+            "world", "node killed" if with_power else "power failed", "while the simulated node was modifying its files"
+        )
         self.disk = survivor if with_power else self._without_power(survivor)
         self._live = {}
         self._ended()
@@ -333,7 +335,7 @@ class SimulatedNodeWorld:
         self._heal()
         self.loop.call_later(self.random.uniform(0.001, 0.1), self.start)
         if not self.recovering and self.random.random() < 0.1:
-            self.trace.note("world", "the node will crash again soon")
+            self.trace.note("world", "the simulation will deliberately crash its node again soon")
             self.disk.end_after(self.random.randint(0, 40), power=self.random.random() < 0.5)
 
     # Recovery and the final checks.

@@ -214,7 +214,8 @@ def check_identity(path: str, identity: Identity, cluster_id: str | None, node_i
     if cluster_id is not None and identity.cluster_id != cluster_id:
         raise UsageError(
             f"{path} belongs to cluster {identity.cluster_id}, not to cluster {cluster_id}",
-            "Nothing was changed. Use a log directory of this cluster, or use that directory's own cluster id",
+            f"Nothing was changed. Use a log directory of cluster {cluster_id}, "
+            f"or use the cluster id {identity.cluster_id} for {path}",
         )
     if node_id is not None and identity.node_id != node_id:
         raise UsageError(

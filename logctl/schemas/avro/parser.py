@@ -141,7 +141,9 @@ class _Parser:
         path = f"{path}.{name}"
         order = node.get("order", "ascending")
         if not isinstance(order, str) or order.lower() not in ("ascending", "descending", "ignore"):
-            raise _invalid(path, f"the sort order {quoted(order)} is not ascending, descending or ignore")
+            raise _invalid(
+                path, f"the sort order {quoted(order)} of this Avro schema field is not ascending, descending or ignore"
+            )
         field_type = self.parse(_attribute(node, "type", object, path), namespace, path)
         default, others = node.get("default", NO_DEFAULT), _others(node, _FIELD_ATTRIBUTES)
         return AvroField(name, field_type, _doc(node), default, order.lower(), _aliases(node, path), others)

@@ -168,4 +168,4 @@ def _label(node: AvroType) -> str:
 
 
 def _written(node: AvroType) -> str:
-    return f"{_label(node)} of {WRITER}"
+    return f"the type {_label(node)} that {WRITER} uses"

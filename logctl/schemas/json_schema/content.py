@@ -101,7 +101,10 @@ class ContentRules:
     def _added(self, noun: str, path: str, node: Subschema, written: Guarantees) -> Steps:
         found = yield node, written
         if found and written.is_unconstrained:
-            problem = f"{READER} restricts this {noun.lower()}, and the open content model of {WRITER} allows any value"
+            problem = (
+                f"{READER} restricts this {noun.lower()}'s values, so it may reject data of {WRITER}, "
+                "whose open content model allows any value"
+            )
             return [Mismatch(f"{noun}_ADDED_TO_OPEN_CONTENT_MODEL", path, problem)]
         return _summary(f"{noun}_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", path, found)
 

@@ -204,8 +204,11 @@ class _Rules:
             applying = {"unevaluatedProperties": "object", "unevaluatedItems": "array"}
             restricting = [key for key in applying if (node := reader.one(key)) and node.source is not True]
             keywords += [key for key in restricting if applying[key] in writer.types]
-        problem = f"the subschema with this path's keyword differs in {READER} and {WRITER}, and may be incompatible"
-        return [Mismatch("SCHEMA_CHANGED", f"/{keyword}", problem) for keyword in keywords]
+        problem = f"differs in {READER} and {WRITER}, and may be incompatible"
+        return [
+            Mismatch("SCHEMA_CHANGED", f"/{keyword}", f"the subschema with the keyword {keyword} {problem}")
+            for keyword in keywords
+        ]
 
 
 def _distance(found: Sequence[Mismatch]) -> tuple[bool, int, int]:

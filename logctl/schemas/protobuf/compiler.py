@@ -45,7 +45,7 @@ def compile_source(text: str, references: Mapping[str, Any]) -> list[FileDescrip
     except _protoc_compiler.ProtocErrors as errors:
         raise InvalidSchema(_first_error(errors.errors(), name, prefix.count("\n"))) from None
     except DecodeError:
-        raise InvalidSchema("the options of the schema are nested too deeply") from None
+        raise InvalidSchema("the `option` values in the Protobuf schema are nested too deeply") from None
 
 
 def _imported_sources(imports: dict[str, int], references: Mapping[str, Any]) -> dict[str, str]:

@@ -100,5 +100,8 @@ def _source(files: list[FileDescriptorProto]) -> str:
     try:
         return ProtoPrinter(files, OptionReader(files), normalize=False).text()
     except (LookupError, ValueError, TypeError) as error:
-        problem = f"a map field, a group field or a name is not valid in .proto text: {shortened(str(error))}"
+        problem = (
+            "the schema cannot be converted to .proto text; check its map fields, group fields and names "
+            f"(the converter failed with: {shortened(str(error))})"
+        )
         raise InvalidSchema(f"in the Protobuf descriptor: {problem}") from None

@@ -99,7 +99,7 @@ class _Comparison:
         for number, field in read.items():
             source, field_path = written.get(number), f"{path}.{field.name}"
             if field.label == _Field.LABEL_REQUIRED and (source is None or source.label != field.label):
-                problem = f"field {number} is required in {READER} and not in {WRITER}"
+                problem = f"field {number} is required in {READER}, but is missing or not required in {WRITER}"
                 yield Mismatch("REQUIRED_FIELD_ADDED", field_path, problem)
             if source is not None and (kind := self._type_change(field, source, field_path)):
                 types = f"{self.reader.describe(field)} in {READER} and {self.writer.describe(source)} in {WRITER}"

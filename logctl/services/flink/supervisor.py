@@ -139,7 +139,10 @@ def run_flink(service: Service, setup: FlinkSetup) -> None:
         pause_s = 1.0 if time.monotonic() - begun_s > _STABLE_S else min(_MAX_PAUSE_S, pause_s * 2)
         service.not_ready()
         service.report_problem(
-            Problem(f"Flink's JVM ended: {cause}", "logctl restarts Flink automatically; all Flink jobs are lost")
+            Problem(
+                f"Flink's JVM ended: {cause}",
+                "Flink has exited, so all Flink jobs are lost; logctl restarts Flink automatically",
+            )
         )
         service.log("restart", f"Flink's JVM ended ({cause}); its jobs are lost; restarting in {pause_s:g} s")
         service.stopping.wait(pause_s)

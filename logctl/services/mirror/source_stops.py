@@ -45,7 +45,7 @@ def recreated(partition: TopicPartition, position: CopyPosition, topic_id: bytes
         StopCause.SOURCE_RECREATED,
         f"topic {partition[0]} was deleted and created again on the source cluster; partition {partition[1]} of the "
         f"earlier topic was copied up to offset {position.source_offset}",
-        f"{_resume(partition)} to append the new topic's records to those of the earlier topic",
+        f"{_resume(partition)} to append the re-created source topic's records to those already on the target topic",
         position._replace(source_topic_id=topic_id, source_offset=0, source_epoch=-1, caught_up_ms=-1),
     )
 

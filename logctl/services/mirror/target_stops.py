@@ -12,11 +12,14 @@ from logctl.services.mirror.target_writer import RECORD_REFUSALS, BatchRefused
 from logctl.wire import errors
 
 _GOES_ON: Final = "copying then continues"
-_SETS_BACK: Final = "the mirror automatically reverts manual changes to the target topic's settings"
+_SETS_BACK: Final = "after the mirror's next automatic sync of the topic's settings"
 _CHECK_POLICY: Final = "check the source topic's cleanup.policy, which the target inherits (compaction needs keys)"
 _REPAIRS: Final = {
     errors.MESSAGE_TOO_LARGE: (StopCause.RECORD_TOO_LARGE, "raise max.message.bytes of the target topic"),
-    errors.RECORD_LIST_TOO_LARGE: (StopCause.RECORD_TOO_LARGE, "raise segment.bytes of the target topic"),
+    errors.RECORD_LIST_TOO_LARGE: (
+        StopCause.RECORD_TOO_LARGE,
+        "raise the source topic's segment.bytes, which the target inherits",
+    ),
     errors.INVALID_TIMESTAMP: (
         StopCause.RECORD_REFUSED,
         "raise message.timestamp.before.max.ms or message.timestamp.after.max.ms of the target topic",
@@ -104,7 +107,8 @@ def refused_batch(part: CopiedPartition, refused: BatchRefused) -> PartitionStop
     return PartitionStop(
         StopCause.RECORD_REFUSED,
         f"{part.target_name} refuses the mirror's batches: {_reason(refused)}",
-        f"check the target topic's settings and the log of the partition's leader; {_GOES_ON}",
+        "find out from the target topic's settings and the log of the partition's leader why the mirror's batches "
+        f"are refused, and fix that cause; {_GOES_ON}",
     )
 
 
@@ -119,7 +123,8 @@ def refused_record(
     return PartitionStop(
         cause,
         f"{part.target_name} refuses {records} at source offset {batch.first_offset}: {_reason(refused)}",
-        f"{_SETS_BACK}; if copying stays stopped, {repair}, or run {_resume(part)} to skip {records}",
+        f"if the target cluster still refuses {records} at source offset {batch.first_offset} {_SETS_BACK}, "
+        f"{repair}, or run {_resume(part)} to skip {records}",
         position.skipping_to(batch.next_offset, batch.source_epoch, batch.count),
     )
 

@@ -98,4 +98,4 @@ def _changes(plan: TopicsPlan, name: str) -> list[str]:
     if topic.is_new:
         return [f"created with partitions={topic.partitions}, replication factor={topic.replication_factor}"]
     grown = [f"partitions raised to {topic.partitions}"] if topic.target_partitions < topic.partitions else []
-    return grown + [f"set {setting}={value}" for setting, value in topic.settings.changes.items()]
+    return grown + [f"{setting} changed to {value}" for setting, value in topic.settings.changes.items()]

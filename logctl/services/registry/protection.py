@@ -29,7 +29,11 @@ def read_passwords(logins: list[str], ask: Callable[[str], str]) -> dict[str, Se
 
 def _secret(source: str, purpose: str, ask: Callable[[str], str]) -> Secret:
     if not is_reference(source):
-        raise UsageError(f"{purpose}: other users can see a password on the command line", f"use {WAYS} instead")
+        raise UsageError(
+            f"{purpose} was given a literal password, not a source such as env:NAME; "
+            "other users can see a password on the command line",
+            f"use {WAYS} instead",
+        )
     if not (secret := resolve(source, purpose, ask)):
         raise UsageError(f"{purpose}: the password is empty")
     return secret

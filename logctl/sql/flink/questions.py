@@ -174,7 +174,10 @@ def _check_field(column: str, spellings: FieldSpellings) -> None:
     """A field whose name is ambiguous in SQL has a numbered column, which is no field for Flink."""
     seen = spellings.seen(column)
     if len(seen) > 1 or (not seen and spellings.seen(re.sub(r"_\d+$", "", column))):
-        raise unsupported(f"the column {column}, whose record field has a name that is ambiguous in SQL,")
+        raise unsupported(
+            f"the column {column}, whose field in the record value has a name that is ambiguous in SQL "
+            "(such as id beside ID, or _key),"
+        )
 
 
 def _with_lower_fields(type_: str) -> str:

@@ -162,7 +162,7 @@ class FlinkSource:
         if self.relation.key_format == "KAFKA":
             return self.key()
         names = self._reading.keys.likely(column.name) if len(self.relation.key_columns) > 1 else []
-        return _json_scalar(self.key(), names, column, "a JSON key")
+        return _json_scalar(self.key(), names, column, "a JSON record key")
 
     def _value_column(self, column: SqlColumn) -> str:
         spellings, type_ = self._reading.values, stored_type(column.type)
@@ -180,7 +180,7 @@ def _json_scalar(document: str, names: list[str], column: SqlColumn, place: str)
     if type_rules.is_nested(column.type) or column.type == "BLOB":
         raise unsupported(f"the column {column.name} of the type {type_rules.ksql_type_name(column.type)} in {place}")
     if any(char in column.name for char in "\"'\\"):
-        raise unsupported(f"a quote or a backslash in the name of the column {column.name} in {place}")
+        raise unsupported(f"a column name with a quote or a backslash ({column.name}) in {place}")
     paths = [f'$["{name}"]' for name in names] or ["$"]
     text = _first_of([f"JSON_VALUE({document}, {flink_text(path)})" for path in paths])
     return f"TRY_CAST({text} AS {flink_type(stored_type(column.type))})"

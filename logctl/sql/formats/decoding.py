@@ -109,10 +109,12 @@ class _PayloadReader:
 
     def reason(self, chunk: int, row: int) -> str:
         if self.has_documents:
-            return f"the {self.part} {self._errors[chunk].get(row, 'does not fit the declared columns')}"
+            return f"the record {self.part} {self._errors[chunk].get(row, 'does not fit the declared columns')}"
         kind = self._struct.members[0].kind
         problem = "is not UTF-8" if kind == "VARCHAR" else f"is not {KAFKA_BYTES[kind]} bytes long"
-        return f"the {self.part} {problem}" + ("" if kind == "VARCHAR" else f", as the format KAFKA needs for {kind}")
+        return f"the record {self.part} {problem}" + (
+            "" if kind == "VARCHAR" else f", as the format KAFKA needs for {kind}"
+        )
 
     def _document(self, chunk: int, row: int) -> bytes:
         bounds, data, _ = self.payloads[chunk]
@@ -279,7 +281,10 @@ class RowDecoder:
                 return reader.reason(marked.chunk, marked.row)
         if self._relation.timestamp_column is None:
             return "the record has no timestamp between the years 1970 and 9999"
-        return f"the TIMESTAMP column {self._relation.timestamp_column} has no time between the years 1970 and 9999"
+        return (
+            f"the record's TIMESTAMP column {self._relation.timestamp_column} is null "
+            "or is not a time between the years 1970 and 9999"
+        )
 
 
 def _parsed_time(text: str, java_pattern: str | None) -> str:

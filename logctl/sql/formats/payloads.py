@@ -103,7 +103,7 @@ def _delimited_fields(payload: bytes, count: int) -> list[str | None]:
         position, separator = 0, ","
         while separator:
             if (found := _FIELD.match(text, position)) is None:
-                raise ValueError("has a quote that does not enclose a whole field")
+                raise ValueError("has a quote that does not enclose a whole DELIMITED (CSV) field")
             fields.append(found[2] or None if found[1] is None else found[1].replace('""', '"'))
             position, separator = found.end(), found[3]
     else:

@@ -26,12 +26,12 @@ _NUMBER: Final = re.compile(r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:E[+-]?[0-9]+)?")
 _UNSUPPORTED_SUFFIXES: Final = {
     ("OVER", "("): ("A window function (OVER)", QUESTION_HINT),
     ("FILTER", "("): ("FILTER after an aggregate", "To filter an aggregate's rows, use CASE in its argument."),
-    ("AT", "TIME"): ("AT TIME ZONE", "Use CONVERT_TZ."),
+    ("AT", "TIME"): ("AT TIME ZONE", "To convert a timestamp to another time zone, use CONVERT_TZ."),
     ("::",): ("The cast operator ::", "To convert a value to another type, write CAST(value AS type)."),
     ("=>",): ("A lambda function (=>)", ""),
-    ("==",): ("The operator ==", "Compare with =."),
+    ("==",): ("The operator ==", "To test two values for equality, compare with =."),
     ("ILIKE",): ("ILIKE", "To match a pattern in any letter case, write LCASE(value) LIKE 'pattern'."),
-    ("NOT", "ILIKE"): ("ILIKE", "Write LCASE(value) NOT LIKE 'pattern'."),
+    ("NOT", "ILIKE"): ("ILIKE", "To exclude a pattern in any letter case, write LCASE(value) NOT LIKE 'pattern'."),
 }
 
 

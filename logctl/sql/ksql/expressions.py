@@ -102,7 +102,7 @@ class _Compiler:
                 raise refusal(node, f"{_OPERATOR_NAMES.get(type(node), node.key.upper())} is not supported.")
             result = rule(self, node)._replace(tree=None)
         if len(result.sql) > MAX_SQL_CHARACTERS:
-            hint = "Compute a part of the SQL expression in a separate query."
+            hint = "To shorten the SQL expression, compute any large part of it as a column in a separate query."
             raise refusal(node, "The SQL expression is too large.", hint)
         return _put(node, result)
 

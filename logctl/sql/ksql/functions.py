@@ -37,7 +37,7 @@ def call_function(
         message = f"{name}() is not deterministic: a replay of the same records would give another result."
         raise refusal(node, message, "Use ROWTIME for the time of a record, or write a constant.")
     if name in _UNSUPPORTED_AGGREGATES:
-        hint = f"The supported aggregates are {', '.join(AGGREGATES)}. {QUESTION_HINT}"
+        hint = f"In a continuous query, the supported aggregates are {', '.join(AGGREGATES)}. {QUESTION_HINT}"
         raise refusal(node, f"The aggregate {name} is not supported.", hint)
     if name in ("EXPLODE", "CUBE_EXPLODE"):
         hint = "To turn an array into rows, use unnest() in a SELECT without EMIT."

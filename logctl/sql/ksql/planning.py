@@ -85,7 +85,9 @@ def _plan_inputs(
 def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
     if select.window is not None and not select.group_by:
         raise refusal(
-            select.window.position, "A query with WINDOW needs GROUP BY.", "For a single group, write GROUP BY 1."
+            select.window.position,
+            "A query with WINDOW needs GROUP BY.",
+            "To aggregate all rows of a window together, group by a constant, such as GROUP BY 1.",
         )
     if select.window is not None and source.kind == "TABLE":
         raise refusal(select.window.position, f"WINDOW needs a stream, but {source.name} is a table.")

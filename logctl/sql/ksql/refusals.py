@@ -12,7 +12,10 @@ from logctl.sql.ksql.statements import TextPosition
 if TYPE_CHECKING:
     from sqlglot import exp
 
-QUESTION_HINT: Final = "Write the query's result to a table, then query the table with a SELECT without EMIT."
+QUESTION_HINT: Final = (
+    "To use SQL that a continuous query does not support, write the query's result to a table, "
+    "then query the table with a SELECT without EMIT."
+)
 _LISTED_NAMES: Final = 20
 
 

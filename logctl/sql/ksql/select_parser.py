@@ -19,14 +19,14 @@ _UNSUPPORTED_CLAUSES: Final = {
     "ORDER": ("ORDER BY", QUESTION_HINT),
     "QUALIFY": ("QUALIFY", QUESTION_HINT),
     "OFFSET": ("OFFSET", QUESTION_HINT),
-    "FETCH": ("FETCH", "Use LIMIT."),
+    "FETCH": ("FETCH", "To limit the number of rows, use LIMIT."),
     "UNION": ("UNION", "Merge streams with INSERT INTO ... SELECT."),
     "INTERSECT": ("INTERSECT", QUESTION_HINT),
     "EXCEPT": ("EXCEPT", QUESTION_HINT),
-    "USING": ("USING", "Write ON left.column = right.column."),
+    "USING": ("USING", "To join on a column, write ON left.column = right.column."),
     "TABLESAMPLE": ("TABLESAMPLE", QUESTION_HINT),
     "LATERAL": ("LATERAL", QUESTION_HINT),
-    "FOR": ("A FOR clause", "A join with a table already reads the table as of each record's ROWTIME."),
+    "FOR": ("A FOR clause", "Remove the FOR clause: a join always reads a table as of each record's ROWTIME."),
 }
 
 

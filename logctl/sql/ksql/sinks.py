@@ -45,7 +45,7 @@ def with_new_sink(
     properties, position = statement.properties, statement.select.position
     if plan.sink.kind != statement.kind:
         reason = "a query with GROUP BY or with a table after FROM gives a table, and any other query gives a stream"
-        message = f"The result of this query is a {plan.sink.kind.lower()}: {reason}."
+        message = f"CREATE {statement.kind} does not fit a query that gives a {plan.sink.kind.lower()}: {reason}."
         raise refusal(position, message, f"Write CREATE {plan.sink.kind}.")
     if properties.window_size_ms is not None:
         message = "WINDOW_TYPE and WINDOW_SIZE cannot be set in CREATE ... AS SELECT: the query determines the window."

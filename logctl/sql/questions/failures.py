@@ -40,8 +40,8 @@ def question_failure(error: Exception, remarks: Sequence[str] = ()) -> LogctlErr
     if (unknown := _UNKNOWN_FUNCTION.search(text)) and _is_ksql_function(name := unknown[1].upper()):
         return UsageError(
             f"{name} is a KSQL function, but a SELECT without EMIT runs in DuckDB and accepts only DuckDB's functions",
-            "use DuckDB's function, such as strftime(epoch_ms(ROWTIME), '%H:%M') for a time as text, or add EMIT "
-            "CHANGES to a SELECT from a declared stream or table",
+            f"replace {name} with a DuckDB function, such as strftime(epoch_ms(ROWTIME), '%H:%M') for a time as text; "
+            "or, to use KSQL's functions, add EMIT CHANGES to a SELECT from a declared stream or table",
         )
     if isinstance(error, _MISTAKES):
         if _TYPOGRAPHIC_QUOTE.search(_sentence(text)):

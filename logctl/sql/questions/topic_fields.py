@@ -134,7 +134,7 @@ class TopicFields:
                 raise UsageError(
                     f"topic {self.topic} has more than {MOST_SPELLINGS} spellings of the field {column.field!r} "
                     "that differ only by case",
-                    f"to read the field in one exact spelling, select _value ->> {quote_text(column.field)}",
+                    f"to match a field's name case-sensitively, select _value ->> {quote_text(column.field)}",
                 )
         return needed
 

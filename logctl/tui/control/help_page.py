@@ -18,13 +18,15 @@ if TYPE_CHECKING:
 
 EVERYWHERE: Final = (
     ("1-9", "go to a tab"), ("tab", "next panel or page"),
-    (":", "run a command, open a view"), ("/", "filter rows, e.g. lag>100"),
+    (":", "run command or open a view"), ("/", "filter rows, e.g. lag>100"),
     ("j k g G", "go down, up, top, bottom"), ("space V U", "mark a row, all rows, none"),
-    ("d v", "row details, detail pane"), ("< > o", "sort by column, reverse"),
+    ("d", "show all fields of the row"), ("v", "show or hide detail pane"),
+    ("< >", "sort by prev, next column"), ("o", "reverse the sort order"),
     ("z", "show only rows with faults"), ("i", "internal topics, groups"),
-    ("w", "show extra columns"), ("c C", "copy name or shell command"),
+    ("c", "copy the row's name"), ("C", "copy view's shell command"),
     ("r p", "refresh now, pause"), ("+ -", "refresh faster, slower"),
-    ("esc q", "back; q quits in top view"), ("Q", "quit the dashboard"),
+    ("w", "show extra columns"), ("esc", "go back"),
+    ("q", "back; quit if no way back"), ("Q", "quit the dashboard"),
 )  # fmt: skip
 _KEY_CELLS: Final = 11
 _SCROLL: Final = {"j": 1, "down": 1, "k": -1, "up": -1, "pagedown": 10, "space": 10, "pageup": -10}

@@ -169,7 +169,8 @@ class JobScreen(PanelScreen):
         if self._problem_text:
             return [[(self._problem_text, ALERT)]]
         asks_name = self._shown_state is JobState.READY and self._name_to_type
-        return [[(f"type {self._name_to_type} to go ahead", f"{WARNING} {STRONG}")]] if asks_name else []
+        prompt = f"type the name '{self._name_to_type}' to go ahead with the change"
+        return [[(prompt, f"{WARNING} {STRONG}")]] if asks_name else []
 
     def _show_answer(self) -> int:
         answer, is_password = self._answer, self.job.state is JobState.ASKING

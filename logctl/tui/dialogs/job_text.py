@@ -69,7 +69,10 @@ def _risk_line(job: Job) -> Line:
         way_back = ", undo cannot restore deleted data" if risk is Risk.DESTRUCTIVE else ", can be undone"
     else:
         way_back = ", cannot be undone"
-    return [(f"{risk.name.lower()}{way_back}", _RISK_ROLES[risk]), ("; nothing has been changed yet", MUTED)]
+    return [
+        (f"planned change: {risk.name.lower()}{way_back}", _RISK_ROLES[risk]),
+        ("; nothing has been changed yet", MUTED),
+    ]
 
 
 def body_lines(job: Job, width: int) -> list[Line]:

@@ -158,7 +158,7 @@ class GenericForm(FormModel):
             if argument.required:
                 require(values, argument.name, f"{_label(argument)} is required")
             if _is_password(argument) and isinstance(_argument(argument, values[argument.name]), Secret):
-                require(values, _REPEATED, "type the password again")
+                require(values, _REPEATED, "the repeated password is missing: type the password again")
                 if values[_REPEATED] != values[argument.name]:
                     raise FieldProblem(_REPEATED, "the two passwords differ")
 

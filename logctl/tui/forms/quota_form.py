@@ -65,9 +65,9 @@ class QuotaForm(HandMadeForm):
             (_ENTITIES[name][1], None if text == DEFAULT_ENTITY else text) for name, text in entity.items() if text
         ]
         current = self.facts.get("quotas", {}).get(Subject(in_order(parts)), {})
-        kinds = {"clients": "user or client id", "ip": "IP address"}
+        kinds = {"clients": "user or client id quota", "ip": "IP address quota"}
         about = "The quota's entity type. IP quotas limit only the connection rate."
-        fields = [FormField("of", "Quota of", FieldKind.CHOICE, about, "", kinds)]
+        fields = [FormField("of", "Quota type", FieldKind.CHOICE, about, "", kinds)]
         for name, (label, _) in _ENTITIES.items():
             about = f"The quota's entity; {DEFAULT_ENTITY} means each entity without its own quota."
             fields.append(

@@ -57,7 +57,10 @@ class ChangeTask:
             given = arguments.get(field.name)
             is_stdin = given == "-" or (isinstance(given, list | tuple) and "-" in given)
             if is_stdin and field.about.value in ("FILE", "PLAN", PASSWORD_SOURCE):
-                raise UsageError("the dashboard cannot read from stdin", "name an input file instead of '-' (stdin)")
+                raise UsageError(
+                    "the dashboard cannot read an input file or password from stdin",
+                    "name an input file instead of '-' (stdin)",
+                )
         operation = self.change.operation({**arguments, **dict.fromkeys(self._passwords(arguments))})
         operation.check()
         return operation

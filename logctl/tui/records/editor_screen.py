@@ -107,14 +107,14 @@ class EditorScreen(Dialog[RecordDraft]):
             return "null value: deletes the key in a compacted topic", WARNING
         size = size_text(len(value))
         if self._forms["value"] == SCHEMA:
-            return "JSON, sent encoded with a registry schema", MUTED
+            return "value will be encoded with a registry schema", MUTED
         if self._source.has_schema:
-            return f"{size}, encoded with a schema", WARNING
+            return f"{size} value, encoded with a schema", WARNING
         if self._draft.value == self._source.draft.value and value:
-            return f"{size}, unchanged", MUTED
+            return f"{size} value, unchanged", MUTED
         if self._source.is_compacted(self._draft):
-            return f"{size}, value {COMPACTED}", MUTED
-        return size + (", sent with its original spacing" if self._forms["value"] == JSON else ""), MUTED
+            return f"{size} value, {COMPACTED}", MUTED
+        return size + (" value, original JSON whitespace kept" if self._forms["value"] == JSON else " value"), MUTED
 
     def _show(self, selector: str, span: Span) -> None:
         self.query_one(selector, Static).update(content([[span]]))

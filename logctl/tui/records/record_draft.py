@@ -120,7 +120,8 @@ def source_of(
     key = _field(record.key, one_line=True) if record.key is not None else DraftField()
     text = headers_text(record.headers)
     is_editable = text is not None and len(text) <= EDITED_BYTES_MAX
-    headers = DraftField(text or "") if is_editable else DraftField(locked="not editable: headers sent unchanged")
+    locked = "the headers cannot be edited and will be sent unchanged"
+    headers = DraftField(text or "") if is_editable else DraftField(locked=locked)
     value = _field(record.value, form=HEX if has_schema else "")
     if (decoded := _decoded(record.key, schemas)) is not None:
         key = DraftField(_neutral_json(decoded), SCHEMA)

@@ -211,7 +211,7 @@ class GroupsView(ResourceView):
         if partitions := group["partitions"]:
             lines += table_lines(_partition_columns(partitions), partitions, width)
         if partitions and (more := group["partition_count"] - len(partitions)):
-            lines.append([(f"and {counted(more, 'partition')} with less lag", MUTED)])
+            lines.append([(f"not shown: {counted(more, 'partition')} of this group", MUTED)])
         samples = self.store.trend(LAG.name).of_item(item["name"])
         if width >= _GRAPH_FROM_CELLS and len(samples) > 1:
             columns = [sample for sample in samples for _ in range(2)][-(width - AXIS_CELLS) :]

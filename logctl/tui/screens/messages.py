@@ -27,12 +27,12 @@ if TYPE_CHECKING:
     from logctl.tui.widgets.styled import Line
 
 _POSITIONS = (
-    "end           the last records",
-    "-1000         the last 1000 records",
-    "beginning     the first records",
-    "42            from offset 42 on, in every partition",
-    "10m ago       from 10 minutes ago on; also 30s ago, 2h ago",
-    "2026-01-31T12:00:00Z",
+    "type end        to read the last records",
+    "type -1000      to read the last 1000 records",
+    "type beginning  to read the first records",
+    "type 42         to read every partition from offset 42 on",
+    "type 10m ago    to read from 10 minutes ago; units s, m, h",
+    "type 2026-01-31T12:00:00Z to read from that time on",
 )
 
 
@@ -202,7 +202,7 @@ def _produce(dashboard: Dashboard, items: Sequence[Item]) -> None:
     from logctl.tui.records.write_actions import write_copy
 
     if len(items) > 1:
-        raise UsageError("only one record can be copied at a time", "press E to export the marked records")
+        raise UsageError("only one record can be copied to a topic at a time", "press E to export the marked records")
     write_copy(cast("DashboardApp", dashboard), _browsing(dashboard), items[0]["record"])
 
 

@@ -101,7 +101,7 @@ class Reassignments(ResourceView):
                 (f" {int(share * 100)}%  ", STRONG),
                 (count + left, ""),
             ],
-            [(sizes + limit, MUTED)],
+            [(f"replica data: {sizes}{limit}", MUTED)],
             *([[(f"stuck: {stuck}", ALERT)]] if stuck else []),
         ]
 

@@ -198,7 +198,7 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         (("grant", "--principal", "User:a", "--topic", "t", "--pattern", "match"), "literal or prefixed"),
         (
             ("grant", "--principal", "User:a", "--topic", "t"),
-            "no operation was named\nhint: name the ACL operation with --operation",
+            "no ACL operation was named\nhint: name the ACL operation with --operation",
         ),
         (
             ("grant", "--principal", "User:a", "--operation", "read", "--topic", "ord*"),

@@ -19,7 +19,7 @@ NEWEST: Final = 3
 def version_of(data: bytes) -> int:
     """The version that the sender wrote. Raises MalformedMessage."""
     if len(data) < 2:
-        raise MalformedMessage("consumer metadata must be at least two bytes long")
+        raise MalformedMessage("the group member's consumer protocol metadata must be at least two bytes long")
     version = int.from_bytes(data[:2], "big", signed=True)
     if version < 0:
         raise MalformedMessage(f"the group member's consumer protocol metadata has the invalid version {version}")

@@ -509,7 +509,7 @@ class MetadataLog:
         if self._working.transaction_start is not None:
             from logctl.wire.stored.abort_transaction_record import AbortTransactionRecord
 
-            records.append(AbortTransactionRecord(reason="the quorum leader changed during the transaction"))
+            records.append(AbortTransactionRecord(reason="a quorum leader change aborted the metadata transaction"))
         if not self._working.metadata_version:
             records += first_records(self._disk, self._log_dir)
         if records:
