@@ -20,6 +20,7 @@ from support.tier import (
     tier_settings,
     wait_until_remote,
 )
+from support.waiting import wait_until
 
 from logctl.local import local_nodes
 
@@ -98,6 +99,8 @@ def test_each_engine_reads_the_remote_segments_of_the_other(tmp_path: Path) -> N
         large, payments = write_large(address, 0), write_transactions(address, 0)
 
         change_to("apache", "--heap", "384m")
+        # Apache Kafka answers clients before it has loaded the remote log metadata, and fails remote fetches meanwhile.
+        wait_until(lambda: listed_offset(address, "large", FIRST_MS) is not None, "Apache Kafka's remote log metadata")
         check_reads(address, large, payments)
         large += write_large(address, LARGE)
         payments += write_transactions(address, 155)

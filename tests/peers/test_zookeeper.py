@@ -210,7 +210,8 @@ def test_temporary_values_of_a_killed_trigger_never_become_the_operators(kafka: 
     assert "nothing to do" in kafka("compact restore -y").err
     for remedy in ("restore", "trigger"):
         interrupt_trigger(kafka, "killed", signal.SIGKILL)
-        kafka(f"compact {remedy} killed -y", code=int(remedy == "trigger"))  # the idle topic does not shrink
+        with written_to(kafka, "killed"):  # an idle topic shrinks only if the killed trigger has rolled its segment
+            kafka(f"compact {remedy} killed -y")
         assert kafka.configs("killed") == {**own, "segment.ms": "7200000"}
 
 
