@@ -72,7 +72,7 @@ def test_the_pages_of_a_topic_follow_each_other_below_its_summary(node):
             dash.press("tab")
         dash.wait_for("order-1199")
     applying = re.findall(r"(User:\w+) +allow +\w+ +(\w+ \w+)", screen)
-    assert applying == [("User:ANONYMOUS", "topics that"), ("User:audit", "all topics"), ("User:shop", "this topic")]
+    assert applying == [("User:ANONYMOUS", "topics with"), ("User:audit", "all topics"), ("User:shop", "this topic")]
 
 
 @pytest.mark.integration

@@ -247,5 +247,5 @@ def _headline(item: Mapping[str, Any]) -> str:
             else []
         ),
     ]
-    verdict = f"{item['verdict'] or 'no verdict'}: {item['reason']}"
+    verdict = f"{item['verdict'] or 'no lag verdict'}: {item['reason']}"
     return f"{neutral(', '.join(parts))}\n{neutral(verdict)}\n"

@@ -34,7 +34,7 @@ def register(app: typer.Typer) -> None:
 
 class ListedEngine(TypedDict):
     name: str
-    engine: Annotated[str, "the kind of engine: logctl (bundled), apache or flink"]
+    engine: Annotated[str, "logctl (the bundled broker), apache (Apache Kafka) or flink (for SQL queries)"]
     version: str
     state: Annotated[str, "state of the engine's installation: ready, no-java (no usable Java was found) or damaged"]
     trouble: Annotated[str | None, "why the Kafka or Flink engine cannot be used"]

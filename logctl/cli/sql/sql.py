@@ -190,7 +190,7 @@ def _allowed_paths(name: str) -> tuple[str, ...]:
 
     if not os.path.isfile(name):
         cause = "is not a regular file" if os.path.exists(name) else "does not exist"
-        raise UsageError(f"--allow-file: {name} {cause}", "give the path of a file that the SELECT reads")
+        raise UsageError(f"--allow-file: {name} {cause}", "give --allow-file the path of an existing file")
     return tuple(dict.fromkeys((name, os.path.abspath(name))))
 
 

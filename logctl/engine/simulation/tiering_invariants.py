@@ -184,7 +184,7 @@ class TieringLedger(TransactionLedger):
                 *_, record = iter_records(batch)
                 ensure(
                     committed.records[record.offset] == record,
-                    f"readable: the batch fetched at {where} does not end with the committed record",
+                    f"readable: the batch fetched at {where} does not end with the record committed at its last offset",
                 )
             offset = header.last_offset + 1
         return offset

@@ -72,8 +72,8 @@ def replaced(partition: TopicPartition, position: CopyPosition, offset: int) -> 
         StopCause.SOURCE_TRUNCATED,
         f"{_named(partition)} on the source no longer has the records that the mirror read, for example after a "
         f"restore from a backup; the logs diverge at or before offset {offset}",
-        f"{_resume(partition)} to continue at offset {offset}, without the source's new records below that offset; "
-        "for a complete copy, delete the target topic first",
+        f"{_resume(partition)} to continue at offset {offset}, skipping any records that the source has rewritten at "
+        "lower offsets; for a complete copy, delete the target topic first",
         _diverged(position, offset, is_exact=False),
     )
 

@@ -250,7 +250,7 @@ class _Lines:
             *lines, rest = (rest + piece).split(b"\n") if b"\n" in piece else (rest + piece,)
             yield from lines
             if len(rest) > _LINE_BYTES_MAX:
-                self.damage = f"the recording file has a line of more than {_LINE_BYTES_MAX >> 20} MiB"
+                self.damage = f"the dashboard recording has a line of more than {_LINE_BYTES_MAX >> 20} MiB"
                 return
 
     def _pieces(self) -> Iterator[bytes]:
