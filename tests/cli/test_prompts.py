@@ -78,6 +78,13 @@ def test_a_password_prompt_names_unusable_input(prompt, typed, complaint):
         assert b"\n" in read_until(terminal, complaint).partition(complaint)[0]
 
 
+def test_an_answer_that_is_not_valid_text_is_no_confirmation():
+    with at_the_prompt("sys.stdin.reconfigure(errors='strict'); confirm.agreed('Go ahead')") as (process, terminal):
+        os.write(terminal, b"\xff\n")
+        assert process.wait(20) == 2
+        read_until(terminal, b"is not valid text")
+
+
 @pytest.mark.parametrize("prompt", PASSWORD_PROMPTS)
 def test_sigterm_at_a_password_prompt_restores_the_echo(prompt):
     with at_the_prompt(prompt) as (process, terminal):

@@ -57,7 +57,9 @@ def test_a_renewer_renews_within_the_lifetime(broker, tmp_path):
     end_ms = listed(broker, "bob")[token]["issued_ms"] + 7_200_000
     broker.logctl(user(broker, "bob"), "token", "expire", token, "--after", "10m", "-y")
     assert listed(broker, "bob")[token]["expires_ms"] < end_ms
-    assert "expires in at most 3d" in broker.logctl(user(broker, "bob"), "token", "renew", token, "--period", "3d").out
+    renewal = "token", "renew", token, "--period", "3d"
+    assert "expires in at most 3 d" in broker.logctl(user(broker, "bob"), *renewal, "--dry-run").out
+    broker.logctl(user(broker, "bob"), *renewal)
     assert listed(broker, "bob")[token]["expires_ms"] == end_ms
 
 

@@ -85,7 +85,7 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
         ("  - tell: a\n    gate: [replicas]\n", "a.yaml:5:11: there is no health check 'replicas'"),
         ("  - tell: ${name\n", "a.yaml:4:11: `${name` has an unclosed expression"),
         ("  - run: systemctl stop kafka\n    hosts: a\n", "a.yaml:4:10: a playbook step's command must be a list"),
-        ("  - upload: ../b\n    hosts: a\n    to: /b\n", "a.yaml:4:13: ../b is not in the folder of the playbook"),
+        ("  - upload: ../\n    hosts: a\n    to: /b\n", "a.yaml:4:13: ../ is not in the folder of the playbook"),
         ("  - tell: &x a\n  - tell: *x\n", "a.yaml:4:11: playbooks do not support YAML aliases"),
         ("  - {check: 'true', retries: 1}\n", "a.yaml:4:30: a playbook's `check` or `until` step cannot have retries"),
         ("  - {tell: a, retries: 1}\n", "a.yaml:4:24: retries have no effect on an `approve` or `tell` step"),

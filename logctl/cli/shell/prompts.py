@@ -5,18 +5,25 @@ from __future__ import annotations
 import os
 import sys
 from functools import cache
+from typing import Final
 
 from logctl.cli.shell.signals import interruptible_reads, termination_as_interrupt
 from logctl.errors import UsageError
 from logctl.files.input_clock import waiting_for_input
 
+_NOT_TEXT: Final = "is not valid text in the terminal's encoding"
+
 
 def ask_line(prompt: str) -> str:
-    """Write the prompt to stderr, and return the next line of stdin without the blanks around it."""
+    """Write the prompt to stderr, and return the next line of stdin without the blanks around it. Raises
+    UsageError."""
     with interruptible_reads(), waiting_for_input():
         sys.stderr.write(prompt)
         sys.stderr.flush()
-        line = sys.stdin.readline()
+        try:
+            line = sys.stdin.readline()
+        except UnicodeDecodeError:
+            raise UsageError(f"the answer to the prompt {_NOT_TEXT}") from None
     if not line.endswith("\n"):  # Ctrl-D
         print(file=sys.stderr)
     return line.strip()
@@ -55,7 +62,7 @@ def _read_unseen(prompt: str, purpose: str) -> str:
         print(file=sys.stderr)  # getpass ends the prompt's line only after an answer
         if isinstance(error, KeyboardInterrupt):
             raise
-        problem = "was not given" if isinstance(error, EOFError) else "is not valid text in the terminal's encoding"
+        problem = "was not given" if isinstance(error, EOFError) else _NOT_TEXT
         raise UsageError(f"the secret {problem} at the prompt '{purpose}'") from None
 
 
