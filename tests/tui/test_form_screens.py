@@ -194,7 +194,7 @@ def test_a_reset_names_the_members_of_a_group_and_can_remove_them(node, run):
                 open_form(dash, "group reset", groups=["live"])
                 dash.wait_for("live has 1 member: stop its consumers")
                 dash.burst("tab", "y")
-                dash.wait_for("live has 1 member, which logctl will remove before the reset")
+                dash.wait_for("live has 1 member, which logctl will remove first")
                 dash.press("enter")
                 assert "rewinds 10 records, lag 0 → 10" in dash.wait_for("y go ahead")
         finally:

@@ -117,7 +117,7 @@ class ResetForm(HandMadeForm):
                 lines.append([(f"group {name} does not exist and will be created", WARNING)])
             elif is_live(state):
                 members = f"group {name} has {amount(len(state['members']), 'member')}"
-                removed = (f"{members}, which logctl will remove before the reset", WARNING)
+                removed = (f"{members}, which logctl will remove first", WARNING)
                 refused = (f"{members}: stop its consumers, or switch on 'Remove members'", ALERT)
                 lines.append([removed if unresolved.remove_members else refused])
         return lines + [[(doubt, WARNING)] for _, doubts in wanted.values() for doubt in doubts[:1]]
