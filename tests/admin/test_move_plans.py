@@ -138,7 +138,12 @@ ONE_RACK = {**snapshot().brokers, 1: ClusterBroker(1, WHERE, "x")}
         ("racks", snapshot()._replace(brokers=ONE_RACK), DRAIN, "without broker.rack: 2, 3"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": 2}), {"replication_factor": ["a=1"]}, "min.insync.replicas"),
         ("min-isr", with_state(MIN_ISR, min_isr={"a": -1}), {"replication_factor": ["a=1"]}, "user cannot read"),
-        ("disk", with_state(DISKS, log_dirs=[disk(3, 150)], sizes={("a", 0): 51}), DRAIN, "51 B of .* broker 3"),
+        (
+            "disk",
+            with_state(DISKS, log_dirs=[disk(3, 150)], sizes={("a", 0): 51}),
+            DRAIN,
+            "51 B of replicas for broker 3",
+        ),
         (
             "slow-throttle",
             with_state(WRITE_RATES, write_rates={("a", 0): 1 << 20}),

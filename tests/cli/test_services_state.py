@@ -243,7 +243,8 @@ def test_previews_name_what_a_service_loses_with_its_topic(logctl, service_topic
     assert f"{holds}if the topic is deleted, schemas are lost" in preview("delete")
     assert "source connectors lose their source offsets" in preview("delete", topic="held-connect-offsets")
     grown = preview("alter", "--partitions", "2")
-    assert f"{holds}adding partitions is harmful: the schema registry needs this topic to have exactly one" in grown
+    harm = "adding partitions is harmful: the schema registry needs this topic to have exactly one partition"
+    assert f"{holds}{harm}" in grown
     assert f"{holds}the service needs cleanup.policy=compact" in preview("alter", "--config", "cleanup.policy=delete")
     assert holds not in preview("alter", "--config", "segment.ms=600000")
     logctl("topic", "alter", "held-schemas", "--config", "cleanup.policy=delete", "-y")

@@ -15,8 +15,7 @@ _NOT_TEXT: Final = "is not valid text in the terminal's encoding"
 
 
 def ask_line(prompt: str) -> str:
-    """Write the prompt to stderr, and return the next line of stdin without the blanks around it. Raises
-    UsageError."""
+    """Write the prompt to stderr, and return the next line of stdin, stripped. Raises UsageError."""
     with interruptible_reads(), waiting_for_input():
         sys.stderr.write(prompt)
         sys.stderr.flush()
