@@ -17,13 +17,14 @@ from support.apache import classpath, quick_environment
 from support.ports import free_ports_in_a_row
 from support.waiting import wait_until
 
+from logctl.engine.apache import cluster
 from logctl.local import local_nodes
 
 pytestmark = pytest.mark.integration
 
 SMALL = ("--heap", "256m", "-c", "offsets.topic.num.partitions=2", "--timeout", "120s")
 SHORT_SESSIONS = ("-c", "broker.session.timeout.ms=2000", "-c", "broker.heartbeat.interval.ms=500")
-"""Not for three voters: frequent heartbeats provoke the slow stop that docs/apache-kafka.md describes."""
+"""Not for three voters: with frequent heartbeats the last broker loses its quorum more often, which slows the stop."""
 
 
 @pytest.fixture
@@ -151,6 +152,27 @@ def test_a_secured_cluster_of_three_goes_to_apache_kafka_and_back(data: Path, tm
         assert {(node["engine"], node["state"]) for node in status(data).values()} == {(engine, "running")}
         commit(engine)
     assert logctl("record", "consume", *orders, "-n", "3").split() == ["first", "apache", "logctl"]
+
+
+@pytest.mark.java
+@pytest.mark.timeout(400)
+def test_the_last_broker_stops_cleanly_when_the_other_voters_have_exited_before_its_approval(
+    data: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    classpath()
+    done = up(data, "--engine", "apache", "--nodes", "3", "--port", str(free_ports_in_a_row(3)), "--detach", *SMALL)
+    assert done.code == 0, done.err
+    in_order = cluster._in_order
+    monkeypatch.setattr(cluster, "_in_order", lambda nodes: [(group, False) for group, _ in in_order(nodes)])
+    stopped: list[int] = []
+    notes: list[str] = []
+
+    cluster.stop(local_nodes.nodes_in(data), 120, lambda node, _: stopped.append(node.node_id), progress=notes.append)
+
+    assert sorted(stopped) == [1, 2, 3]
+    assert notes[-1].endswith(f"until the metadata quorum has approved the shutdown of broker {stopped[-1]}")
+    assert [(node.state, node.pid) for node in local_nodes.nodes_in(data)] == [("stopped", None)] * 3
+    assert len(list(data.glob("node-*/.kafka_cleanshutdown"))) == 3
 
 
 def in_sync(bootstrap: str) -> list[int]:

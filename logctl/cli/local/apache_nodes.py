@@ -521,7 +521,7 @@ def stop_nodes(nodes: Sequence[LocalNode], timeout_s: float) -> None:
         _write_down(node, f"Node {node.node_id} stopped cleanly in {took_s:.1f} s")
         note(f"node {node.node_id} (process {node.pid}) stopped in {took_s:.1f} s")
 
-    cluster.stop(nodes, timeout_s, report)
+    cluster.stop(nodes, timeout_s, report, progress=note)
 
 
 def _write_down(node: LocalNode, sentence: str) -> None:

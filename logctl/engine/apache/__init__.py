@@ -4,6 +4,7 @@
     node       one process: its settings, its directory, its start and its end
     tiering    the settings of a store as those of a plugin
     layout     the nodes of a data folder, and the file that describes them
+    temporary_controllers    a quorum for the last brokers that stop
     cluster    the nodes of a data folder: started together, watched, and stopped in order
 
 Each can be used without those below it. `logctl.jvm` finds the JDK and the jars.

@@ -28,6 +28,7 @@ from typing import Final, Protocol
 
 from logctl.engine.apache.layout import ApacheMember, files_of
 from logctl.engine.apache.node import ApacheNode, new_cluster_id, why_failed
+from logctl.engine.apache.temporary_controllers import TemporaryControllers
 from logctl.errors import DeadlineExceeded, Declined, OperationFailed, UsageError
 from logctl.local import local_nodes
 from logctl.local.local_nodes import APACHE_FOLDER, LocalNode
@@ -262,8 +263,11 @@ class ApacheNodes:
         def on_stopped(node: LocalNode, took_s: float) -> None:
             self.log_event("stop", f"Node {node.node_id} stopped in {took_s:.1f} s", node.node_id)
 
+        def progress(message: str) -> None:
+            self.log_event("stop", message, 0)
+
         try:
-            stop(running, timeout_s, on_stopped, self._is_gone, lambda: is_repeated(stop_signal()))
+            stop(running, timeout_s, on_stopped, self._is_gone, lambda: is_repeated(stop_signal()), progress)
         except KeyboardInterrupt:
             self.log_event("stop", f"{stop_signal()}: ending the nodes at once, without a clean shutdown", 0)
             self.end_at_once()
@@ -300,33 +304,46 @@ def stop(
     on_stopped: Callable[[LocalNode, float], None],
     gone: Callable[[LocalNode], bool] | None = None,
     at_once: Callable[[], bool] = lambda: False,
+    progress: Callable[[str], None] = lambda message: None,
 ) -> None:
     """Stop running nodes and wait until they have ended. Raises DeadlineExceeded, OperationFailed, and
     KeyboardInterrupt when `at_once` returns True.
 
     A broker ends when the controller has approved that, which takes a majority of the voters. So brokers without a vote
     are stopped first; then those that follow the quorum's leader; the leader as soon as all of these are approved,
-    while their controllers still run; controllers without broker role last.
+    while their controllers still run; controllers without broker role last. If the voters exit too early for a broker,
+    their controllers run again until that broker has ended.
     """
     begun = time.monotonic()
     is_gone = gone or (lambda node: not local_nodes.is_apache_process(node))
-    left: list[LocalNode] = []
-    for group, may_go_on in _in_order(nodes):
-        ends = {node.node_id: _End(node) for node in group}
-        for node in group:
-            _ask(node)
-        left += group
-        while left and not (may_go_on and all(end.is_approved() for end in ends.values())):
-            for node in [one for one in left if is_gone(one)]:
-                left.remove(node)
-                ends.pop(node.node_id, None)
-                local_nodes.withdraw(node)
-                on_stopped(node, time.monotonic() - begun)
-            if at_once():
-                raise KeyboardInterrupt
-            if left and timeout_s is not None and time.monotonic() - begun > timeout_s:
-                raise _still_there(left, timeout_s)
-            time.sleep(_POLL_S)
+    left: list[_End] = []
+    with TemporaryControllers(nodes) as controllers:
+        for group, may_go_on in _in_order(nodes):
+            left += [_End(node) for node in group]
+            for node in group:
+                _ask(node)
+            while left and not (may_go_on and all(end.is_approved() for end in left)):
+                for end in [one for one in left if is_gone(one.node)]:
+                    left.remove(end)
+                    local_nodes.withdraw(end.node)
+                    controllers.record_exit(end.node)
+                    on_stopped(end.node, time.monotonic() - begun)
+                if at_once():
+                    raise KeyboardInterrupt
+                if left and timeout_s is not None and time.monotonic() - begun > timeout_s:
+                    raise _still_there([end.node for end in left], timeout_s)
+                if controllers.are_due():
+                    _restore_quorum(left, controllers, progress)
+                time.sleep(_POLL_S)
+
+
+def _restore_quorum(left: Sequence[_End], controllers: TemporaryControllers, progress: Callable[[str], None]) -> None:
+    waiting = [end.node.node_id for end in left if "broker" in end.node.roles and not end.is_approved()]
+    for node_id in controllers.start() if waiting else ():
+        progress(
+            f"starting node {node_id} again as a controller only, until the metadata quorum has approved the shutdown "
+            f"of broker {waiting[0]}"
+        )
 
 
 def _in_order(nodes: Sequence[LocalNode]) -> list[tuple[list[LocalNode], bool]]:
@@ -359,6 +376,7 @@ class _End:
     """The end of a node, as its log reports it from now on."""
 
     def __init__(self, node: LocalNode) -> None:
+        self.node = node
         self._log = files_of(Path(node.log_dir)).log
         self._begun = self._size()
 

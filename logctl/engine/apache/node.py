@@ -33,6 +33,7 @@ from logctl.local.local_nodes import write_private
 from logctl.security.exposure import protocols_of
 
 BOTH: Final = ("broker", "controller")
+MAIN_CLASS: Final = "kafka.Kafka"
 JVM_FLAGS: Final = ("-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20")
 _CONSOLE: Final = """\
 appender.out.type = Console
@@ -320,8 +321,14 @@ class ApacheNode:
         logging = f"-Dlog4j2.configurationFile={self.paths.logging}"
         jars = artifacts(self.version, kafka_home=self.kafka_home)
         jvm = java_command(self.heap, jars, [*self.jvm_flags, logging])
-        guard = shutil.which("setpriv") if self.dies_with_parent else None
-        return [*([guard, "--pdeathsig", "KILL"] if guard else []), *jvm, "kafka.Kafka", str(self.paths.properties)]
+        command = [*jvm, MAIN_CLASS, str(self.paths.properties)]
+        return ending_with_parent(command) if self.dies_with_parent else command
+
+
+def ending_with_parent(command: list[str]) -> list[str]:
+    """The command, so that the kernel kills its process when this one ends; unchanged without setpriv."""
+    guard = shutil.which("setpriv")
+    return [guard, "--pdeathsig", "KILL", *command] if guard else command
 
 
 # -- the log of one run ------------------------------------------------------------------------------------------------
