@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -146,7 +147,7 @@ def register(home: Path) -> Installed:
     if (folder / "lib").is_dir():
         raise UsageError(
             f"Apache Kafka {version} is already installed, fetched by Maven into {folder / 'lib'}.",
-            f"Remove the folder {folder} first, or pass --kafka-home {home} to each command.",
+            f"Remove the folder {folder} first, or pass --kafka-home {shlex.quote(str(home))} to each command.",
         )
     try:
         folder.mkdir(parents=True, exist_ok=True)

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import stat
 from collections.abc import Callable
 from typing import Final
@@ -112,7 +113,10 @@ def from_file(path: str, purpose: str, *, private: bool = True) -> str:
 def refuse_open_to_others(path: str, status: os.stat_result, purpose: str) -> None:
     """Raises UsageError for a file whose mode lets other users read or write it."""
     if others_may_enter(status):
-        raise UsageError(f"{purpose}: users other than the owner may read or write {path}", f"run: chmod 600 {path}")
+        raise UsageError(
+            f"{purpose}: users other than the owner may read or write {path}",
+            f"run: chmod 600 {shlex.quote(str(path))}",
+        )
 
 
 def others_may_enter(status: os.stat_result) -> bool:

@@ -251,20 +251,20 @@ def test_a_secret_that_is_not_there_is_named_by_its_place(tmp_path: Path, refere
 
 @pytest.mark.parametrize("mode", [0o640, 0o604, 0o660])
 def test_a_secret_that_others_may_read_is_refused_with_what_to_run(tmp_path: Path, mode: int) -> None:
-    held = tmp_path / "password"
+    held = tmp_path / "my password"
     held.write_text("canary-3")
     held.chmod(mode)
     with pytest.raises(UsageError, match="users other than the owner may read or write") as caught:
         password_of(tmp_path, f"file:{held}")
-    assert caught.value.hint == f"run: chmod 600 {held}"
+    assert caught.value.hint == f"run: chmod 600 '{held}'"
 
 
 def test_a_properties_file_with_a_secret_that_others_may_read_is_warned_about(tmp_path: Path) -> None:
-    path = tmp_path / "admin.properties"
+    path = tmp_path / "admin (copy).properties"
     path.write_text("ssl.keystore.password=canary-4\n")
     path.chmod(0o644)
     _, warnings = from_file(str(path))
-    assert warnings == [f"{path} holds a secret, and other users can read the file; run: chmod 600 {path}"]
+    assert warnings == [f"{path} holds a secret, and other users can read the file; run: chmod 600 '{path}'"]
 
 
 # -- file encodings ----------------------------------------------------------------------------------------------------

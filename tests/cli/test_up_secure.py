@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import os
+import shlex
 import signal
 import socket
 from collections.abc import Callable, Iterator
@@ -35,7 +36,7 @@ def logctl(tmp_path: Path) -> Iterator[Logctl]:
         return done
 
     yield run
-    for node in local_nodes.nodes_in(tmp_path / "data"):
+    for node in [*local_nodes.nodes_in(tmp_path / "data"), *local_nodes.nodes_in(tmp_path / "my data")]:
         if node.is_running and node.pid is not None:
             os.kill(node.pid, signal.SIGKILL)
 
@@ -58,6 +59,12 @@ def test_the_context_administers_and_others_get_what_acls_allow(logctl: Logctl, 
     assert logctl("topic", "list", "-o", "name", "-b", address, *login).out.split() == ["orders"]
     assert "TLS" in logctl("topic", "list", "-b", address, "-X", "security.protocol=PLAINTEXT", code=7).err
     logctl("down", "--data", data)
+
+
+def test_the_suggested_command_works_in_a_folder_whose_name_has_a_blank(logctl: Logctl, tmp_path: Path) -> None:
+    started = logctl("up", "--secure", "--detach", "--data", str(tmp_path / "my data"), "--port", "0")
+    suggested = started.err.partition("next: logctl ")[2].partition(";")[0]
+    assert "created topic NAME" in logctl(*shlex.split(suggested)).err
 
 
 def test_a_folder_with_open_nodes_is_not_secured_afterwards(logctl: Logctl, tmp_path: Path) -> None:

@@ -15,6 +15,7 @@ for clients keeps its name: brokers are advertised by listener name, so clients 
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -67,7 +68,7 @@ class SecureRequest(NamedTuple):
             raise Declined(
                 "security stage 'require' would lock logctl out: logctl connects without TLS, which that stage refuses",
                 f"run `logctl node secure prefer` first, then add -C {folder.name} "
-                f"or --command-config {admin_properties(folder)}",
+                f"or --command-config {shlex.quote(str(admin_properties(folder)))}",
             )
         behind = tuple(node for node in restart.nodes if stages[node.node_id] != self.stage)
         return SecureNodes(self.stage, restart._replace(nodes=behind), stages)

@@ -23,6 +23,7 @@ from __future__ import annotations
 import fcntl
 import os
 import re
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -197,7 +198,7 @@ def _holds_secret(context: Context) -> bool:
 
 
 def _chmod(place: Path) -> str:
-    return f"run: chmod 600 {place}"
+    return f"run: chmod 600 {shlex.quote(str(place))}"
 
 
 @contextmanager

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -131,7 +132,8 @@ def from_file(path: str) -> tuple[list[Given], list[str]]:
     given = [Given(name, value, f"{path}, line {line}", is_from_file=True) for name, value, line in pairs]
     warnings = unknown_names(given) if given else [f"{path} contains no properties"]
     if any(holds_secret(one.name, one.value) for one in given) and _is_open(path):
-        warnings.append(f"{path} holds a secret, and other users can read the file; run: chmod 600 {path}")
+        remedy = f"chmod 600 {shlex.quote(str(path))}"
+        warnings.append(f"{path} holds a secret, and other users can read the file; run: {remedy}")
     return given, warnings
 
 

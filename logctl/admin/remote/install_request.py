@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -391,7 +392,7 @@ class _Site:
     def _login_warnings(self, nodes: Sequence[PlannedNode]) -> Iterator[str]:
         if self._has_own_login() and any(node.has_admin for node in nodes):
             own = f"context {self._session.context} already has other login settings"
-            yield f"{own}; reach the new cluster with --command-config {self.security.login}"
+            yield f"{own}; reach the new cluster with --command-config {shlex.quote(str(self.security.login))}"
 
 
 def _lacking_in(protocol: str) -> set[str]:

@@ -12,6 +12,7 @@ import binascii
 import hashlib
 import hmac
 import os
+import shlex
 from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -117,7 +118,7 @@ def _changed(label: str, name: str, shown: HostKey, valid: Sequence[KnownHostKey
         "no credentials or commands were sent to the machine",
         "an attacker may be intercepting the connection. If the machine was reinstalled, compare the fingerprint at "
         f"its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), remove the old key with `ssh-keygen -R '{name}' "
-        f"-f {alike[0].path}`, and record the new one with `logctl node ssh-check`",
+        f"-f {shlex.quote(str(alike[0].path))}`, and record the new one with `logctl node ssh-check`",
     )
 
 

@@ -5,6 +5,7 @@ The settings are stored like those given with -c, so every later `logctl up` is 
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -78,5 +79,5 @@ def way_in(folder: Path, addresses: Sequence[str]) -> str | None:
         save_context(folder, addresses)
     except UsageError as error:
         note(f"the cluster's connection settings were not saved as a context: {error.message}")
-        return f"-b {addresses[0]} --command-config {admin_properties(folder)}"
+        return f"-b {addresses[0]} --command-config {shlex.quote(str(admin_properties(folder)))}"
     return f"-C {folder.name}"

@@ -18,6 +18,7 @@ joining was interrupted.
 
 from __future__ import annotations
 
+import shlex
 import socket
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -327,7 +328,8 @@ def _write(config: Path, settings: Mapping[str, str]) -> None:
         raise OperationFailed(
             f"the node's settings file {config} cannot be written: {error.strerror}", "name another --directory"
         ) from error
-    note(f"the node's settings are in {config}; to start the node later, run `logctl node start --config {config}`")
+    start = f"logctl node start --config {shlex.quote(str(config))}"
+    note(f"the node's settings are in {config}; to start the node later, run `{start}`")
 
 
 # -- both --------------------------------------------------------------------------------------------------------------

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
 
@@ -28,7 +29,7 @@ def read_settings(
 def _of_file(path: str, warn: Callable[[str], None], embedded: FindSecrets) -> dict[str, str]:
     settings = {name: value for name, value, _ in read(path)}
     if any(_holds_secret(*pair, embedded) for pair in settings.items()) and others_may_enter(Path(path).stat()):
-        warn(f"{path} holds a secret, and other users can read the file; run: chmod 600 {path}")
+        warn(f"{path} holds a secret, and other users can read the file; run: chmod 600 {shlex.quote(str(path))}")
     return settings
 
 

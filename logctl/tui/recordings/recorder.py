@@ -6,6 +6,7 @@ What was written is complete up to the last flush, a few seconds ago at most, ho
 from __future__ import annotations
 
 import os
+import shlex
 import threading
 import time
 import zlib
@@ -58,7 +59,8 @@ class ReadingRecorder:
             return self.failure.message
         length = duration_text(int(time.monotonic() - self._began_s) * 1000)
         size = size_text(self.size_bytes)
-        return f"recorded {length} in {self.path} ({size}); view the recording with `logctl dash --replay {self.path}`"
+        replay = f"logctl dash --replay {shlex.quote(str(self.path))}"
+        return f"recorded {length} in {self.path} ({size}); view the recording with `{replay}`"
 
     def _work(self, cluster: str) -> None:
         try:
