@@ -229,10 +229,11 @@ def resumed_run(session: Session, record: JournalledPlan, origin: Origin) -> Cha
 
 
 def run_health_checks(cluster: Cluster, names: Sequence[str], deadline: Deadline) -> tuple[str, ...]:
-    """A message for each serious finding of the named checks."""
+    """A message for each serious finding of the named checks, with the topic, broker or node concerned."""
+    from logctl.admin.causes.evidence import finding_text
     from logctl.admin.nodes import checks
 
-    return tuple(finding.sentence for finding in checks.find(cluster, names, deadline))
+    return tuple(map(finding_text, checks.find(cluster, names, deadline)))
 
 
 def ruling(session: Session, plan: Plan, answer: Answer) -> Ruling:

@@ -202,28 +202,28 @@ def test_a_step_that_took_effect_after_the_preview_is_verified_and_not_repeated(
 # -- gates -------------------------------------------------------------------------------------------------------------
 
 
-class Finding:
-    sentence = "topic orders has 3 partitions with too few replicas in sync"
+FINDING = checks.HealthFinding("under-replicated", checks.Severity.WARNING, "topic orders", "3 replicas are behind")
 
 
 def test_a_closed_gate_stops_a_plan_before_its_first_step(
     cluster: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(checks, "find", lambda cluster, names, deadline: [Finding])
+    monkeypatch.setattr(checks, "find", lambda cluster, names, deadline: [FINDING])
     journal = Journal(tmp_path)
     events, error = run_plan(fake_resources.painting("a", "b", gates=("under-replicated",)), cluster, journal)
     assert isinstance(error, Declined)
-    assert error.message == f"the step was not started: paint a red, because {Finding.sentence}"
+    assert error.message == "the step was not started: paint a red, because topic orders: 3 replicas are behind"
     assert names(events, ItemFailed) == ["a", "b"]
     assert fake_resources.painted["a"] == WHITE
 
 
 def test_a_gate_between_steps_is_waited_for(cluster: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    answers = iter([[], [Finding], [Finding], []])
+    answers = iter([[], [FINDING], [FINDING], []])
     monkeypatch.setattr(checks, "find", lambda cluster, names, deadline: next(answers))
     events, error = run_plan(fake_resources.painting("a", "b", gates=("under-replicated",)), cluster, Journal(tmp_path))
     assert (error, fake_resources.painted["b"]) == (None, RED)
-    assert [event.sentences for event in events if isinstance(event, GateClosed)] == [(Finding.sentence,)]
+    reported = [event.sentences for event in events if isinstance(event, GateClosed)]
+    assert reported == [("topic orders: 3 replicas are behind",)]
 
 
 # -- the journal's part ------------------------------------------------------------------------------------------------
