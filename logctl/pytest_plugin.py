@@ -35,7 +35,7 @@ _numbers = itertools.count(1)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    group = parser.getgroup("kafka", "a Kafka broker for tests (logctl)")
+    group = parser.getgroup("kafka", "options of logctl's Kafka test fixtures")
     group.addoption(
         "--kafka-setting",
         action="append",

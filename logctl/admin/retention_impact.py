@@ -104,7 +104,7 @@ def remote_only_text(tier: TopicTier) -> str:
 
 def _remote_loss_line(cluster: Cluster, tier: TopicTier, deadline: Deadline) -> str:
     if tier.total("remote_only_records") == 0:
-        return f"if tiered storage is disabled now, topic {tier.name} loses no record: all are on the brokers' disks"
+        return f"topic {tier.name} loses no record by disabling tiered storage now: all are on the brokers' disks"
     line = f"if tiered storage is disabled, topic {tier.name} loses {remote_only_text(tier)}"
     line += ", which some replicas have only in remote storage"
     if tier.total("remote_only_records") is None:
@@ -134,10 +134,10 @@ def _deletion_line(cluster: Cluster, topic: str, limits: Mapping[str, int], dead
     if "retention.bytes" in limits:
         raise LogctlError("the brokers do not report the size of the records in remote storage")
     cuts = _cuts(cluster, topic, limits, dict.fromkeys(sizes, 1), {}, deadline)
-    held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk, and an unreported size in remote storage"
+    held = f"topic {topic} holds {size_text(sum(sizes.values()))} on disk (its size in remote storage is unknown)"
     if not (records := sum(cut.offset - cut.first for cut in cuts.values())):
         return f"{held}; the new retention deletes nothing now"
-    deleted = f"up to {counted(records, 'record')} {'is' if records == 1 else 'are'} deleted in whole segments"
+    deleted = f"the new retention deletes up to {counted(records, 'record')}, in whole segments"
     return f"{held}; {deleted}; {_readers_text(cluster, cuts, deadline)}"
 
 

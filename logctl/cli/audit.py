@@ -83,7 +83,7 @@ def list_command(
         typer.Option(
             "--state",
             metavar="STATE",
-            help="List only changes in this state, such as interrupted or done. May be repeated.",
+            help="List only the recorded cluster changes in this state, such as interrupted or done. May be repeated.",
         ),
     ] = None,
     limit: Annotated[

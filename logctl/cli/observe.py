@@ -57,7 +57,7 @@ def observe_command(
       logctl observe --record monday.rec --for 1h
     """
     if record is None:
-        raise UsageError("no output file was given: add --record FILE")
+        raise UsageError("no file was given for the dashboard recording: add --record FILE")
     every_s = parse_duration_s(every)
     length_s = None if length is None else parse_duration_s(length)
     from logctl.admin.contexts.target import ClusterTarget, approach

@@ -319,7 +319,8 @@ def _recorded_values(playbook: Playbook, record: PlaybookRecord, pairs: list[str
     if others := sorted(given.keys() - secrets.keys()):
         raise UsageError(
             f"{others[0]!r} is not a secret parameter of playbook run {record.run_id}",
-            "pass only secret parameters; the other parameters keep the values that the playbook run started with",
+            "pass only secret parameters when you resume or roll back a playbook run; the other parameters keep "
+            "the values that the run started with",
         )
     values = dict(record.parameters)
     for name, parameter in secrets.items():

@@ -545,7 +545,7 @@ class Producer:
 
     def _refused(self, lane: Lane, batch: Batch, sentence: str, kafka_name: str = "") -> None:
         first, last = batch.lines[0], batch.lines[-1]
-        lines = f"line {first}" if first == last else f"{len(batch.records)} records of lines {first} to {last}"
+        lines = f"line {first}" if first == last else f"{len(batch.records)} records of input lines {first} to {last}"
         self._fail(len(batch.records), f"{lines}: {sentence}", kafka_name)
 
     def _fail(self, count: int, sentence: str, kafka_name: str = "") -> None:

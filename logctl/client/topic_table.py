@@ -78,8 +78,8 @@ def check_table(cluster: Cluster, topic: str, topic_id: bytes | None, deadline: 
     if (partitions := _count_partitions(cluster, topic, topic_id, deadline)) != 1:
         raise UnsuitableTopic(
             f"topic {topic} has {partitions} partitions, but must have one, to keep all its records in order",
-            "use a topic with one partition; for a schema registry, move the schemas to that topic with "
-            "`logctl schema export` and `logctl schema import`",
+            "keep the service's state in a topic with one partition; for a schema registry, move the schemas to a new "
+            "topic with `logctl schema export` and `logctl schema import`",
         )
     names = ("cleanup.policy", "delete.retention.ms")
     values = {
@@ -234,7 +234,7 @@ class TableWriter:
         if 0 not in offsets:
             raise OperationFailed(
                 f"the broker acknowledged records of topic {self._topic} without their offsets, "
-                "so the write was not committed"
+                "so the transaction that wrote them was not committed"
             )
         position = offsets[0][1] + 1
         self._transactions.commit()

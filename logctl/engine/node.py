@@ -375,7 +375,7 @@ class NodeProcess:
         except PermissionError:
             raise UsageError(
                 "the node is set to stop when standard input closes, but standard input is not a pipe or a terminal",
-                "start the node with a pipe as its standard input",
+                "start the node with a pipe as its standard input; closing that pipe stops the node",
             ) from None
 
     def _input_ended(self, descriptor: int) -> None:

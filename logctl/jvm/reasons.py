@@ -21,7 +21,7 @@ _FAILURE_LINE: Final = re.compile(
 
 def decisive_line(log: str) -> str:
     """The reason for a failure in a Kafka log; the last line when nothing looks like an error."""
-    last = next((line for line in reversed(log.splitlines()) if line.strip()), "the node logged nothing")
+    last = next((line for line in reversed(log.splitlines()) if line.strip()), "the JVM logged nothing")
     return failure_line(log) or last
 
 

@@ -88,4 +88,5 @@ def save_engines(folder: Path, engines: NodeEngines) -> None:
     try:
         replace_file(path, json.dumps({"form": _FORM, **engines._asdict()}, indent=2) + "\n", 0o666)
     except OSError as error:
-        raise OperationFailed(f"cannot save the nodes' engine names in {path}: {error.strerror}") from error
+        message = f"cannot save each node's engine (logctl or Apache Kafka) in {path}: {error.strerror}"
+        raise OperationFailed(message) from error

@@ -42,7 +42,7 @@ from logctl.wire.records import NewRecord
 
 STOPPED_KEY: Final = "phase/stopped"
 COMPLETE_KEY: Final = "phase/complete"
-ACCEPTED_ADVICE: Final = "mirroring of the partition is resumed; copying continues once `logctl mirror run` runs"
+ACCEPTED_ADVICE: Final = "the partition is resumed, but not copied yet; start `logctl mirror run` if it is not running"
 _FENCE_TIMEOUT_MS: Final = 10_000
 _METADATA_LAG_S: Final = 3.0
 _STATE_TOPIC_CONFIGS: Final = {"segment.bytes": str(16 << 20), "segment.ms": "600000", "max.message.bytes": "1048588"}

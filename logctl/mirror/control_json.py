@@ -31,9 +31,7 @@ def decode(value: bytes) -> dict[str, Any]:
     """Call it within `reading`."""
     fields: dict[str, Any] = json.loads(value)
     if fields["version"] > VERSION:
-        raise ValueError(
-            f"the mirror's state record has format version {fields['version']}, but this logctl reads version {VERSION}"
-        )
+        raise ValueError(f"the record has format version {fields['version']}, but this logctl reads version {VERSION}")
     return fields
 
 

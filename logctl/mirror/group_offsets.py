@@ -65,7 +65,7 @@ def explain_denials(failures: Failures, side: Literal["source", "target"]) -> No
         keys = [key for key, error in failures.items() if key.startswith("group ") and error.kafka_name == code]
         keys = [key for key in keys if not failures[key].hint]
         explained = AccessDenied(
-            f"the {side} denies {denied} {named_groups([key.removeprefix('group ') for key in keys])}",
+            f"the {side} cluster denies {denied} {named_groups([key.removeprefix('group ') for key in keys])}",
             f"grant {right} on {resources} on the {side}, "
             "or choose the groups with --group and --exclude-group of `logctl mirror run`",
         )

@@ -169,8 +169,9 @@ def unmoved_groups(translations: Sequence[GroupTranslation], *, is_copied: bool)
         GroupVerdict.NOT_TRANSLATED: (
             "the committed offsets on the source cluster cannot be translated to target offsets",
             "for a group that `logctl mirror groups` shows as not_translated: "
-            "if copying of a partition has stopped, fix that stop; "
-            "if an earlier mirror was deleted, let the group consume further; "
+            "if copying of a partition has stopped, fix the cause that `logctl mirror status` shows; "
+            "if the group still reads records that a deleted mirror copied, "
+            "let it consume past them on the source cluster; "
             "as a last resort, delete the group's untranslatable offsets on the source cluster",
         ),
     }

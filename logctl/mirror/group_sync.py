@@ -224,7 +224,7 @@ class GroupSync:
                     is_mirrors = now is not None and place in stored and now.offset in stored[place].written
                     one = one._replace(target=now, is_mirrors=is_mirrors)
                     if one.verdict is GroupVerdict.FOREIGN_OFFSET:
-                        failures[f"group {one.group}"] = _in_use(one.group, "an offset that the mirror did not write")
+                        failures[f"group {one.group}"] = _in_use(one.group, "an offset committed by another client")
                 if one.translation is not None and one.needs_commit(renew):
                     offset = OffsetAndMetadata(one.translation.offset, one.metadata)
                     commits.setdefault(one.group, {})[one.target_partition] = offset

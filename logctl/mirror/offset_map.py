@@ -142,10 +142,10 @@ class OffsetTranslator:
         key, value = self._chunks.get(offset, (b"", b""))
         try:
             if not key.startswith(b"%b:%d:" % (position_key(partition), level)):
-                raise ValueError("the record is missing")
+                raise ValueError("the record is missing from the state topic")
             return decode_chunk(level, value)
         except ValueError as error:
-            place = f"the offset map of partition {partition[0]}-{partition[1]}, stored at offset {offset}"
+            place = f"the source-to-target offset map of {partition[0]}-{partition[1]}, expected at offset {offset}"
             raise UnreadableMirrorState(self._offsets_topic, f"{place}: {error}") from error
 
     def _fetch_chunks(self, offset: int) -> None:

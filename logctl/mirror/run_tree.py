@@ -263,7 +263,7 @@ def decode_levels(encoded: bytes) -> tuple[TreeLevel, ...]:
         deleted, expired, written, count = numbers[start : start + 4]
         links = tuple(map(ChunkLink._make, _triples(numbers[start + 4 : start + 4 + 3 * count])))
         if len(links) != count:
-            raise ValueError("the offset map's index is incomplete")
+            raise ValueError("the record's source-to-target offset map is truncated")
         levels.append(TreeLevel(deleted, expired, written, links))
         start += 4 + 3 * count
     return tuple(levels)

@@ -31,7 +31,9 @@ from logctl.mirror.way_back import OppositeMirror, first_positions, opposite_mir
 from logctl.wire import errors
 from logctl.wire.primitives import ZERO_UUID
 
-_HAS_OTHER_RECORDS: Final = "the target topic has records that the mirror did not write, and is left unchanged"
+_HAS_OTHER_RECORDS: Final = (
+    "the setting is left unchanged, because the target topic has records that the mirror did not write"
+)
 _AWAITS_RESUME: Final = (
     "the source topic was deleted and created again; its settings are copied after `logctl mirror resume`"
 )
@@ -197,8 +199,8 @@ class _TopicPlanner:
             if name in made_by:
                 plan.problems.append(
                     f"topic {name} is not copied: mirror {made_by[name]} created it with --prefix, and such a mirror "
-                    "cannot be reversed, so records written after that mirror's failover stay on the cluster that it "
-                    f"copied to; leave the topic out with --exclude, or delete mirror {made_by[name]} on that cluster "
+                    "cannot be reversed, so records written after that mirror's failover stay on this mirror's source "
+                    f"cluster; leave the topic out with --exclude, or delete mirror {made_by[name]} on that cluster "
                     "and copy the whole topic without --prefix"
                 )
             elif name in self._definition.topics:

@@ -36,7 +36,8 @@ def loop(topic: str, mirror: str) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_UNSUITABLE,
         f"mirror {mirror} copies topic {topic} in the other direction, so copying it back would be a loop",
-        f"run `logctl mirror failover {mirror}` on the source cluster first, or {_EXCLUDE}",
+        f"first end the opposite mirror: run `logctl mirror failover {mirror}` on this mirror's source cluster; "
+        f"or leave topic {topic} out of this mirror with `logctl mirror run --exclude`",
     )
 
 
@@ -53,7 +54,7 @@ def too_few_partitions(target_topic: str, present: int, needed: int) -> Partitio
         StopCause.FOREIGN_RECORDS,
         f"topic {target_topic} on the target has records that the mirror did not write, and only {present} of "
         f"the source topic's {needed} partitions",
-        f"delete the topic on the target cluster, or run "
+        f"delete topic {target_topic} on the target cluster, or run "
         f"`logctl topic alter {target_topic} --partitions {needed}` there",
     )
 

@@ -142,7 +142,7 @@ _ROWS: Final[dict[int, tuple[str, str]]] = {
     86: ("CLUSTER_ACTION:CLUSTER", "only brokers send DeleteShareGroupState requests"),
     87: ("CLUSTER_ACTION:CLUSTER", "only brokers send ReadShareGroupStateSummary requests"),
     94: ("ALTER:CLUSTER", ""),
-    20000: ("DESCRIBE:TOPIC", "the DescribeCompaction response omits unauthorized topics, without an error"),
+    20000: ("DESCRIBE:TOPIC", "logctl's own API; by design, the response omits unauthorized topics, without an error"),
     20001: ("ALTER:TOPIC", ""),
     20002: ("DESCRIBE_CONFIGS:CLUSTER", ""),
     20003: (

@@ -27,7 +27,7 @@ class JvmMetrics(ServiceMetrics):
         raise NotImplementedError
 
     def obstacle(self) -> str:
-        return "" if self._jvm.is_running else "the service's JVM has ended"
+        return "" if self._jvm.is_running else f"the JVM that runs {self.api_name} has ended"
 
     def families(self) -> Iterator[Family]:
         jvm = self._jvm

@@ -19,7 +19,7 @@ def check_exposure(host: str, *, is_secured: bool, insecure: bool, how_to_secure
         raise UsageError(
             f"listening on {host or 'all addresses'} without both TLS and a login would open the service to other "
             "machines",
-            f"{how_to_secure}, or add --insecure to accept the risk",
+            f"{how_to_secure}, or add --insecure to let other machines connect without TLS or without a login",
         )
 
 
@@ -40,7 +40,7 @@ def _port_owner(port: int) -> str | None:
     """The running service of this user that listens on the port, for a message."""
     for service in all_services():
         if service.is_running and service.url.endswith(f":{port}"):
-            return f"service {service.name}"
+            return f"the logctl service named {service.name}"
         if service.is_running and (service.metrics_url or "").endswith(f":{port}/metrics"):
             return f"the metrics endpoint of service {service.name}"
     return None

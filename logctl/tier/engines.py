@@ -22,7 +22,7 @@ PLUGIN_CLASS: Final = "remote.log.storage.manager.class.name"
 PLUGIN_PATH: Final = "remote.log.storage.manager.class.path"
 _METADATA_CLASS: Final = "remote.log.metadata.manager.class.name"
 _RELEASE: Final = KAFKA_WITH_PLUGIN.rpartition(".")[0]
-_OWN_PLUGIN: Final = f"set {PLUGIN_CLASS}, {PLUGIN_PATH} and rsm.config.* to a build of Aiven's plugin"
+_OWN_PLUGIN: Final = f"set {PLUGIN_CLASS} and {PLUGIN_PATH} to a build of Aiven's plugin"
 _NAMED_TOPICS: Final = 5
 
 
@@ -74,7 +74,7 @@ def apache_obstacle(settings: Mapping[str, str], version: str, metadata_level: i
     elif scheme != "file":
         return TierObstacle(
             "Apache Kafka needs a plugin for an s3:// store, and logctl can fetch a plugin only for a file:// store",
-            f"{_OWN_PLUGIN} with a backend for the bucket and prefix in {URL_SETTING}",
+            f"{_OWN_PLUGIN} with an S3 backend, and rsm.config.* to the same bucket and prefix as {URL_SETTING}",
         )
     if metadata_level > PLUGIN_METADATA_LEVEL and (is_release or needs_fetched_plugin(settings)):
         return TierObstacle(
@@ -97,8 +97,9 @@ def retention_obstacle(metadata_configs: Mapping[str, str | None]) -> TierObstac
         return None
     wanted = " ".join(f"{name}={text}" for name, text in KEEPS_ALL.items())
     return TierObstacle(
-        f"Apache Kafka would remove records of the topic {METADATA_TOPIC}, which is set to {', '.join(losing)}",
-        f"run `logctl config set --topic {METADATA_TOPIC} {wanted}` while the nodes run logctl's engine",
+        f"if the nodes ran Apache Kafka, it would remove records of the topic {METADATA_TOPIC}, which is set to "
+        f"{', '.join(losing)}",
+        f"run `logctl config set --topic {METADATA_TOPIC} {wanted}` before switching the nodes to Apache Kafka",
     )
 
 
@@ -109,7 +110,7 @@ def logctl_obstacle(settings: Mapping[str, str]) -> TierObstacle | None:
     if settings.get(_METADATA_CLASS, "").strip().rpartition(".")[2] not in ("", "TopicBasedRemoteLogMetadataManager"):
         return TierObstacle(
             f"logctl cannot read the list of remote segments kept by the custom class in the setting {_METADATA_CLASS}",
-            "keep running the nodes on Apache Kafka",
+            "keep running the nodes on Apache Kafka instead of logctl's broker engine",
         )
     return _of_plugin(settings) if _is_set(settings, PLUGIN_CLASS) else None
 

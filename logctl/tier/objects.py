@@ -135,7 +135,8 @@ def read_manifest(store: ObjectStore, key: str) -> Manifest:
             raise TransformedSegment(
                 f"logctl cannot read the remote segment with the manifest {key} in {store.url}: Apache Kafka's tiered "
                 "storage plugin compressed or encrypted the segment",
-                "To read compressed or encrypted remote segments, run this cluster on Apache Kafka",
+                "To read compressed or encrypted remote segments, run this cluster on Apache Kafka instead of "
+                "logctl's broker engine",
             )
         manifest = _manifest_in(document)
     except (ValueError, OverflowError, LookupError, TypeError, AttributeError, RecursionError):

@@ -131,7 +131,7 @@ def _parameters(parts: SplitResult) -> dict[str, str]:
         pattern, form = _VALUES[name]
         is_valid = value.isprintable() and re.fullmatch(pattern, value, re.ASCII)
         if not is_valid or (name == "endpoint" and not _is_address(value)):
-            hint = "join parameters with &" if "=" in value else ""
+            hint = "separate the parameters in the URL with &" if "=" in value else ""
             raise UsageError(f"the parameter {name} in the remote store's URL must be {form}", hint)
         found[name] = value
     if "sse_kms_key_id" in found and not found.get("sse", "").startswith("aws:kms"):

@@ -136,7 +136,7 @@ def _incident_actions(start: ClusterStart) -> list[Action]:
     def action(key: str, name: str, label: str) -> Action:
         def stage(dashboard: Dashboard, items: object) -> None:
             start.stage(name)
-            dashboard.say(f"demo incident started ({label}); the overview will show its effects")
+            dashboard.say(f"demo incident '{label}' started; the Overview tab will show its effects")
 
         return Action(f"demo.{name}", label, stage, key)
 

@@ -59,7 +59,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "queries": ViewEntry("queries", (), "Continuous SQL queries with state, lag, and late and unreadable records."),
     "mirrors": ViewEntry("mirrors", (), "Mirrors that copy to this cluster, with state, delay and stopped partitions."),
     "mirror-partitions": ViewEntry(
-        "mirror_partitions", (), "A mirror's partitions, and why any stopped being copied.", "mirror", {"": "mirrors"}
+        "mirror_partitions", (), "A mirror's partitions, with the reason if copying stopped.", "mirror", {"": "mirrors"}
     ),
     "mirror-groups": ViewEntry(
         "mirror_groups", (), "Mirrored groups, with their source and target offsets.", "mirror", {"": "mirrors"}
@@ -74,7 +74,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
     "acls": ViewEntry("acls", ("a",), "ACLs by principal and resource."),
     "quotas": ViewEntry("quotas", ("qu", "q"), "Quotas of users, client ids and IP addresses."),
     "users": ViewEntry("users", ("u",), "Users that log in with a password (SCRAM)."),
-    "audit": ViewEntry("audit", ("au",), "Cluster changes made from this machine, to undo or resume."),
+    "audit": ViewEntry("audit", ("au",), "List, undo or resume cluster changes made from this machine."),
     "playbooks": ViewEntry("playbooks", ("pb",), "Playbooks: plan and run multi-step operations."),
     "jobs": ViewEntry("jobs", ("j",), "Changes started in this dashboard, running or finished."),
     "contexts": ViewEntry("contexts", ("ctx",), "Saved contexts; press enter to switch clusters."),
@@ -85,7 +85,7 @@ VIEWS: Final[Mapping[str, ViewEntry]] = {
         "TOPIC[:PARTITION[@OFFSET]]",
         {"": "topics"},
     ),
-    "more": ViewEntry("more", (), "The dashboard views that have no numbered tab."),
+    "more": ViewEntry("more", (), "List the dashboard views that have no numbered tab."),
     "help": ViewEntry("help", ("h", "?"), "Keyboard shortcuts of the current view and of all views."),
 }
 """Name of a view -> its module in `screens`, which has a class VIEW."""

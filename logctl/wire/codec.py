@@ -224,7 +224,8 @@ class _ReaderSource(_Source):
         """Refuse a count that the rest of the buffer cannot hold, or for which there is no room (see above)."""
         least = _least_size(element, self.version, self.flexible)
         self.line(
-            f"if {count} * {least} > size - pos: raise Malformed('an array is longer than its Kafka protocol message')"
+            f"if {count} * {least} > size - pos: raise Malformed("
+            "'the declared length of an array exceeds the rest of the Kafka protocol message')"
         )
         if least < (4 if isinstance(element, Fixed) else SMALL_ELEMENT):
             self.counts_elements = True

@@ -61,7 +61,7 @@ def _skip_tagged_fields(buffer: Buffer, position: int) -> int:
         length, position = uvarint(buffer, position)
         position += length
         if position > len(buffer):
-            raise MalformedMessage("a tagged field of the header runs past the end of the message")
+            raise MalformedMessage("a tagged field of the request or response header runs past the end of the message")
     return position
 
 

@@ -36,7 +36,7 @@ def uvarint(buffer: Buffer, position: int) -> tuple[int, int]:
                 return value, position + 1
     except IndexError:
         pass
-    raise MalformedMessage("a varint field exceeds 32 bits or runs past the end of the message")
+    raise MalformedMessage("a varint field exceeds 32 bits or runs past the end of the Kafka protocol message")
 
 
 _SMALL_UVARINTS: Final = tuple(bytes([n]) for n in range(128))

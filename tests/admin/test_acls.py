@@ -102,7 +102,7 @@ def test_apaches_spellings_are_understood(what: str, given: str, word: str) -> N
         (rule(name=""), "needs a topic name"),
         (rule(operation="cluster-action"), "cluster-action does not apply to a topic"),
         (rule(operation="write", kind="group"), "write does not apply to a group"),
-        (rule(pattern="match"), "literal or prefixed"),
+        (rule(pattern="match"), "'literal' or 'prefixed'"),
         (rule(permission="any"), "must be allow or deny"),
         (rule(kind="cluster", name="mine", operation="alter"), "must have the resource name kafka-cluster"),
         (rule(kind="any"), "not a valid resource type"),

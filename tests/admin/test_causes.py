@@ -338,7 +338,11 @@ def test_a_dead_broker_comes_before_a_critical_forecast_and_groups(free):
 
 @pytest.mark.parametrize(
     ("rounds", "detail"),
-    [(1, "disk space is being freed (50.0 GiB still to go)"), (13, "disk space is being freed"), (14, "the largest")],
+    [
+        (1, "disk space is being freed (50.0 GiB of deleted segments)"),
+        (13, "disk space is being freed"),
+        (14, "the largest"),
+    ],
 )
 def test_deleted_segments_are_awaited_and_nothing_more_is_deleted(rounds, detail):
     [cause] = causes(**sampled((60 * GIB, 9 * GIB), *[(10 * GIB, 9 * GIB)] * rounds), retention=RULES)

@@ -212,7 +212,7 @@ def test_a_closed_gate_stops_a_plan_before_its_first_step(
     journal = Journal(tmp_path)
     events, error = run_plan(fake_resources.painting("a", "b", gates=("under-replicated",)), cluster, journal)
     assert isinstance(error, Declined)
-    assert error.message == "the step was not started: paint a red, because topic orders: 3 replicas are behind"
+    assert error.message == "the step was not started (paint a red); reason: topic orders: 3 replicas are behind"
     assert names(events, ItemFailed) == ["a", "b"]
     assert fake_resources.painted["a"] == WHITE
 

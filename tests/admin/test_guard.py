@@ -60,7 +60,7 @@ def test_a_script_without_a_confirmation_gets_a_hint() -> None:
     refused = rule(plan(Risk.DESTRUCTIVE), Facts("type-name", "prod", yes=True))
     assert refused.sentence == (
         "cannot change topics without --confirm; "
-        "-y is not enough for this change (context prod, guard type-name)"
+        "-y is not enough for this change (context prod has --guard type-name)"
     )
     assert refused.hint == "add --confirm orders"
     assert rule(plan(Risk.DESTRUCTIVE), Facts()).hint == "add -y to confirm"

@@ -72,7 +72,7 @@ def test_a_read_that_ignores_its_deadline_is_abandoned(monkeypatch: pytest.Monke
     pending = reader.start(lambda cluster, deadline: released.wait(), 0.01)
     with pytest.raises(DeadlineExceeded, match="within the time limit"):
         pending.result()
-    with pytest.raises(DeadlineExceeded, match="the exporter's previous request"):
+    with pytest.raises(DeadlineExceeded, match="the metrics exporter's previous request"):
         reader.run(lambda cluster, deadline: 1, 60)
     released.set()
     pending.thread.join()

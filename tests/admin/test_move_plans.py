@@ -200,9 +200,10 @@ def test_the_plan_shows_what_is_copied_and_what_brokers_hold():
     seen = with_state(DISKS, sizes={("a", 0): 2 << 20, ("a", 1): 1 << 20})
     assert execute(seen, **DRAIN, throttle="1MiB", per_broker=1).summary == (
         "drain broker 2: 2 partitions in 2 waves, 1 leader change, about 3.0 s at 1.0 MiB/s",
-        "copies 3.0 MiB; no plan can copy less than 3.0 MiB",
-        "before the moves: the least evenly spread topic is a; brokers differ by up to 2 replicas and 1 leader",
-        "after the moves: every topic is spread evenly over the brokers",
+        "the plan copies 3.0 MiB; no plan can copy less than 3.0 MiB",
+        "before the reassignment: the least evenly spread topic is a, "
+        "for which brokers differ by up to 2 replicas and 1 leader",
+        "after the reassignment: every topic is spread evenly over the brokers",
         "  broker 1: replicas 2 -> 2, leaders 1 -> 1, bytes 3.0 MiB -> 3.0 MiB",
         "  broker 2: replicas 2 -> 0, leaders 1 -> 0, bytes 3.0 MiB -> 0 B",
         "  broker 3: replicas 0 -> 2, leaders 0 -> 1, bytes 0 B -> 3.0 MiB",

@@ -40,7 +40,7 @@ CREATED: list[tuple[CreateTopic, dict[str, Any], str]] = [
     (
         CreateTopic("a", assignment=((1, 2), (2, 3))),
         {"partitions": 2, "replication_factor": 2, "assignment": {"0": [1, 2], "1": [2, 3]}},
-        "create topic a with 2 partitions on the given brokers",
+        "create topic a with 2 partitions and the given replica assignment",
     ),
 ]
 

@@ -105,7 +105,7 @@ def test_each_subject_has_one_text_and_comes_back_from_a_document() -> None:
     ("subject", "key", "sentence"),
     [
         (Subject(()), "producer_byte_rate", "no user, client id or IP address was named"),
-        (Subject((("user", "a"), ("ip", "10.0.0.1"))), "producer_byte_rate", "no quotas for user with ip"),
+        (Subject((("user", "a"), ("ip", "10.0.0.1"))), "producer_byte_rate", "combine the entity types user and ip"),
         (Subject((("user", ""),)), "producer_byte_rate", "client id or IP address is empty"),
         (ADDRESS, "producer_byte_rate", "quota cannot be set for ip 10.0.0.1"),
         (ALICE, "connection_creation_rate", "quota cannot be set for user alice"),

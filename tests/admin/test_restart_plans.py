@@ -128,7 +128,7 @@ def test_a_new_broker_gets_its_share_from_those_that_hold_the_most() -> None:
     seen = snapshot(topic("a", (1, 2), (2, 1), (1, 2)), topic("b", (1, 2), (2, 1), (1, 2)))
     found = {f"{one.place[0]}:{one.place[1]}": one.replicas for one in shares(3, seen)}
     assert found == {"a:0": (3, 1), "b:0": (3, 1), "a:1": (2, 3), "b:1": (2, 3)}
-    assert FillNode(1).plan(seen).notes == ("broker 1 already has its share of the replicas",)
+    assert FillNode(1).plan(seen).notes == ("broker 1 already has an even share of the cluster's replicas",)
 
 
 def test_a_new_broker_gets_its_share_of_the_bytes_with_its_share_of_the_replicas() -> None:

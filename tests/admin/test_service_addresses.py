@@ -74,8 +74,8 @@ def test_a_refusal_explains_a_withheld_login():
     with scripted_http(lambda _: (401, b"<html>")) as other, pytest.raises(AccessDenied) as refusal:
         get(CONNECT, connect=other.url)
     withheld = (
-        f"the login from context prod was not sent, because the {CONNECT.title} URL in use is not in the "
-        "connect.url of the context or file that holds the login"
+        f"the {CONNECT.title} login from context prod was not sent: it applies only to the connect.url "
+        "set there, and another URL is in use"
     )
     assert withheld in refusal.value.hint
 

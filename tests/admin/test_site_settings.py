@@ -93,7 +93,7 @@ def test_a_new_role_adds_its_listener_and_keeps_the_others() -> None:
 def test_only_missing_protections_are_named() -> None:
     settings = {"listeners": "PLAINTEXT://:1,SASL_PLAINTEXT://:2"}
     settings["listener.security.protocol.map"] = "PLAINTEXT:SASL_SSL"
-    assert missing_text(missing_protections(settings)) == "no TLS on SASL_PLAINTEXT, no ACLs"
+    assert missing_text(missing_protections(settings)) == "no TLS on listener SASL_PLAINTEXT, no ACLs"
 
 
 @pytest.mark.parametrize(

@@ -164,7 +164,8 @@ def test_two_owners_cannot_have_one_thing() -> None:
     orders = "owner: orders\ntopics: [{name: shared}]\n"
     with pytest.raises(UsageError, match=r"topic shared is claimed by two owners: orders \(1.yaml:2\) and payments"):
         declared(orders, "owner: payments\ntopics: [{name: shared}]\n")
-    with pytest.raises(UsageError, match="claimed by two owners: orders, and payments whose scope covers it"):
+    claimed = "claimed by two owners: it is declared under `owner: orders`, but matches `scope.topics` of "
+    with pytest.raises(UsageError, match=f"{claimed}`owner: payments`"):
         declared(orders, "owner: payments\nscope: {topics: ['sha*']}\n")
 
 

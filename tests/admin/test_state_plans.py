@@ -100,8 +100,9 @@ def test_undeclared_things_are_reported_and_kept() -> None:
     plan = state(TOPICS).plan(seen(*LIVE))
     assert not plan.steps
     assert plan.warnings == (
-        "setting segment.ms=9 of topic a-1 is not declared; --delete would remove it",
-        "topic a-3, which is in the scope of owner a, is not declared; --delete would remove it",
+        "setting segment.ms=9 of topic a-1 is not declared in the state files; --delete would remove it",
+        "topic a-3, which matches `scope.topics` of `owner: a`, is not declared in the state files; "
+        "--delete would remove it",
     )
 
 
@@ -142,7 +143,8 @@ def test_what_cannot_be_done_is_refused_whole_with_what_to_do() -> None:
 def test_what_lies_in_two_scopes_is_refused() -> None:
     two = "owner: a\nscope: {topics: ['a-*']}\n---\nowner: b\nscope: {topics: ['*-1']}\n"
     for delete in (False, True):
-        with pytest.raises(OperationFailed, match="topic a-1 is in the scopes of two owners: a and b"):
+        claimed = r"topic a-1 matches `scope\.topics` in the state files of two owners: a and b"
+        with pytest.raises(OperationFailed, match=claimed):
             state(two, delete=delete).plan(seen(*LIVE))
 
 
@@ -195,11 +197,12 @@ def test_undeclared_access_is_reported_by_kind() -> None:
     plan = state(ACCESS).plan(strange_world())
     assert not plan.steps
     assert [warning.split(";")[0] for warning in plan.warnings] == [
-        "SCRAM-SHA-512 of user a-app is not declared",
-        "user a-old, which is in the scope of owner a, is not declared",
-        "ACL allow User:a-app write on topic a-1, which is in the scope of owner a, is not declared",
-        "request_percentage of quota user=a-app is not declared",
-        "quota user=a-old, which is in the scope of owner a, is not declared",
+        "SCRAM-SHA-512 of user a-app is not declared in the state files",
+        "user a-old, which matches `scope.users` of `owner: a`, is not declared in the state files",
+        "ACL allow User:a-app write on topic a-1, which matches `scope.acls` of `owner: a`, "
+        "is not declared in the state files",
+        "request_percentage of quota user=a-app is not declared in the state files",
+        "quota user=a-old, which matches `scope.quotas` of `owner: a`, is not declared in the state files",
     ]
 
 

@@ -155,7 +155,7 @@ def test_a_refusal_is_logged_with_its_reason_once_a_minute(guarded: Guarded) -> 
     assert guarded.node.said("authorization") == [refusal]
     guarded.node.now_ms += 60_000
     guarded.as_ann(ProduceRequest(acks=1, topic_data=[data]), 9)
-    assert guarded.node.said("authorization")[1:] == [f"{refusal}, 3 more times since the last report"]
+    assert guarded.node.said("authorization")[1:] == [f"{refusal} (denied 3 more times since the last report)"]
 
 
 def test_groups_are_listed_that_may_be_described(guarded: Guarded) -> None:

@@ -47,7 +47,7 @@ def test_the_first_call_waits_for_the_broker(tmp_path: Path) -> None:
         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment(None),
     )  # fmt: skip
     assert script.stderr is not None
-    assert "waiting for 60 s" in script.stderr.readline()
+    assert "waiting up to 60 s in total" in script.stderr.readline()
     with running_node(tmp_path, port=port):
         out, _ = script.communicate(timeout=60)
     assert (script.returncode, out) == (0, "Created topic early.\n")

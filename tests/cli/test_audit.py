@@ -363,8 +363,8 @@ def test_what_was_done_in_a_context_is_taken_back_in_it(shell: Shell, name: str)
     [
         ("none", "y\n", 0, "Go ahead on {prod}? [y/N]"),
         ("none", "\n", 5, "Go ahead on {prod}? [y/N]"),
-        ("type-name", "{name}\n", 0, "Type {name} to go ahead on {prod}:"),
-        ("type-name", "yes\n", 5, "Type {name} to go ahead on {prod}:"),
+        ("type-name", "{name}\n", 0, "Type the name '{name}' to confirm the change on {prod}:"),
+        ("type-name", "yes\n", 5, "Type the name '{name}' to confirm the change on {prod}:"),
         ("none", "\x03", 130, "Go ahead on {prod}? [y/N]"),
     ],
 )

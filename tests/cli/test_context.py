@@ -302,5 +302,5 @@ def test_without_a_terminal_there_is_no_prompt(run: Run, cluster: ScriptedCluste
     login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "ann"}
     keep(Context("a", cluster.bootstrap, login), current="a")
     _, said = run("topic", "list", code=2)
-    assert "no password was given for user ann: password of ann: there is no terminal" in said
+    assert "no password was given for user ann: there is no terminal" in said
     assert "env:NAME, file:PATH, keyring:SERVICE/USER or prompt:" in said

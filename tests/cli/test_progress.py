@@ -69,7 +69,7 @@ def test_a_running_reassignment_is_reported_with_its_progress_and_after_an_inter
     events.interrupted()
     how_far = "6 of 12 partitions done, 3.0 MiB of 8.0 MiB, about 1 min 30 s left"
     said = capsys.readouterr().err
-    assert f"the cluster continues the step 'paint a red': {how_far}\n" in said
+    assert f"the cluster continues the interrupted command's step 'paint a red': {how_far}\n" in said
     assert "hint: continue the unfinished change with `logctl audit resume p1`" in said
     with events:
         deadline = time.monotonic() + 20

@@ -57,7 +57,7 @@ NOWHERE = "127.0.0.1:1"
         (
             ["record", "consume", "a", "--format", "%q"],
             "%q in the output template '%q' is not a known placeholder",
-            "the placeholders are",
+            "an output template may use the placeholders",
         ),
         (["record", "consume", "a", "-n", "-1"], "-n -1: the number of records must be 0 or more", ""),
     ],

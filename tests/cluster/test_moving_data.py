@@ -260,7 +260,7 @@ def test_the_next_run_removes_the_throttles_of_one_that_was_killed(logctl):
     [seen] = json.loads(logctl("reassign", "status", "-o", "json", code=6, journal="elsewhere").out)["reassignments"]
     assert (seen["throttle_bytes_per_second"], seen["total_bytes"]) == (20_480, logctl.status()["total_bytes"])
     assert seen["left_least_ms"] < seen["left_ms"] < seen["left_most_ms"]
-    assert "still needs its throttles" in logctl("reassign", "throttle", "clear").err
+    assert "is still running, so its throttles are kept" in logctl("reassign", "throttle", "clear").err
     logctl("reassign", "throttle", "set", "100MiB")
     rounds = logctl("reassign", "status", "--watch", "200ms", "-o", "json").out.splitlines()
     assert json.loads(rounds[-1])["reassignments"][0]["throttled_topics"] == [logctl.topic]
@@ -345,7 +345,7 @@ def test_a_source_dies_so_that_cancelling_is_refused_and_it_is_replaced(logctl):
     logctl.begin_slowly("--replace", "1=3", "--batch", 1)
     with logctl.without(1):
         for verb in (["cancel"], ["rollback", "last", "--throttle", "none"]):
-            assert "returns partitions to brokers that are down" in logctl("reassign", *verb, "-y", code=5).err
+            assert "would return partitions to brokers that are down" in logctl("reassign", *verb, "-y", code=5).err
         logctl("reassign", "execute", "--replace", "1=3", "--throttle", "100MiB", *ANY_DISK, "-y")
         logctl.has([2, 3], [3, 2])
     settles(lambda: "throttles of the reassignment are removed" in logctl("reassign", "throttle", "clear").err, True)
@@ -377,7 +377,7 @@ def test_a_destination_disk_is_full(commands, tmp_path, small_disk):
         logctl("reassign", "cancel", "-y")
         settles(logctl.throttles, before)
         refused = logctl("reassign", "execute", "--drain", 1, "-y", code=5).err
-        assert "disk kept free: 9.6 MiB of replicas for broker 3" in refused
+        assert "disk kept free: they add 9.6 MiB of replicas for broker 3" in refused
         (small_disk / "ballast").unlink()
         logctl("reassign", "execute", "--drain", 1, "-y")
         settles(lambda: sorted(logctl.partitions()[0].replicas), [2, 3])

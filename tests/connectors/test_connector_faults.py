@@ -76,7 +76,7 @@ def test_a_plan_refuses_a_worker_of_another_kafka_cluster_even_if_the_brokers_ar
     worker.cluster_id = "second"
     refused = worker.logctl("connector set --plan -", json.dumps(plan).encode())
     assert (refused.code, "a" in worker.config) == (2, False)
-    assert f"with cluster first, but the service at {worker.url} has cluster second" in refused.err
+    assert f"with cluster first, but the connect service at {worker.url} has cluster second" in refused.err
 
 
 @contextmanager
@@ -94,7 +94,7 @@ def test_undo_resume_and_plan_files_refuse_another_local_group_at_the_same_url(w
         for line in ("audit undo last -y", "audit resume last -y", "connector set --plan -"):
             refused = worker.logctl(line, plan)
             assert (refused.code, worker.config["a"]) == (2, "1")
-            assert f"with group billing, but the service at {worker.url} has group shop" in refused.err
+            assert f"with group billing, but the connect service at {worker.url} has group shop" in refused.err
     with local_service("connect", worker.url, "billing"):
         assert (worker.logctl("audit undo last -y").code, "a" in worker.config) == (0, False)
 

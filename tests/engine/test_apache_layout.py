@@ -91,7 +91,7 @@ def test_nodes_that_run_decide_how_the_others_start() -> None:
     [
         ({"nodes": 1}, "this cluster has 2 nodes, and --nodes 1 would leave out nodes that hold data"),
         ({"controllers": "separate"}, "this cluster was created with --controllers combined"),
-        ({"controllers": "none"}, "--controllers must be combined or separate"),
+        ({"controllers": "none"}, "--controllers must be 'combined' or 'separate'"),
         ({"version": "latest"}, "'latest' is not a version of Apache Kafka"),
         ({"heap": "much"}, "--heap 'much' is not a size"),
         ({"port": 65535}, "2 nodes starting at port 65535 would exceed the highest port"),

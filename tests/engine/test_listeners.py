@@ -165,7 +165,7 @@ def test_a_session_that_is_renewed_goes_on_and_one_that_is_not_ends(tmp_path: Pa
         assert renewed.ask(DescribeUserScramCredentialsRequest(), 0).error_code == errors.NONE
         left.send(DescribeUserScramCredentialsRequest(), 0)
         assert left.is_closed()
-    assert live.said("it asked for DescribeUserScramCredentials after its login ended")
+    assert live.said("it asked for DescribeUserScramCredentials after its SASL session expired")
 
 
 def test_records_of_a_megabyte_pass_tls_both_ways(listeners: Listeners) -> None:

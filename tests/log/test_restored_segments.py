@@ -105,7 +105,7 @@ def test_segments_behind_new_records_are_not_restored(disk: SimulatedDisk) -> No
     log = opened(disk)
     assert offsets(stored(log)) == [*before, log.end_offset - 1]
     assert log.notes == [
-        f"The segments in {PATH} (count: {len(aside)}), from offset {aside[0]} on, "
+        f"The segments set aside earlier in {PATH} (count: {len(aside)}), from offset {aside[0]} on, "
         "were not restored to the log and remain *.damaged files: "
         "newer records have been appended in leader epoch 3"
     ]

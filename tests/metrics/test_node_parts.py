@@ -40,7 +40,7 @@ def test_health_and_readiness_follow_the_life_of_the_node(tmp_path, monkeypatch)
         metadata = SimpleNamespace(image=Image(brokers={1: BrokerRegistration(1, 1, b"", fenced=True)}))
         monitor._parts = SimpleNamespace(broker=SimpleNamespace(lifecycle=lifecycle), metadata=metadata)
         monitor._has_loop = True
-        assert paths() == [stalled, (503, "the node is catching up\n")]
+        assert paths() == [stalled, (503, "the node is catching up with the metadata log\n")]
         lifecycle.stage = Stage.SERVING
         assert paths() == [stalled, (503, "the node is fenced\n")]
         metadata.image = Image(brokers={1: BrokerRegistration(1, 1, b"", fenced=False)})

@@ -365,7 +365,7 @@ def test_resume_previews_and_accepts_the_loss_of_expired_records(case: Case, tmp
         wait_until(lambda: case.target.control(case.name).partitions[case.name, 0].stop, "the stop", PATIENCE_S)
         assert "3 source offsets will be skipped and never copied" in case.logctl("resume", case.name, "--dry-run").out
         assert "does not copy partition 4" in case.logctl("resume", f"{case.name}:4", "-y", code=1).err
-        assert f"is copying {case.name}-0 again" in case.logctl("resume", case.name, "-y").err
+        assert f"has resumed copying {case.name}-0" in case.logctl("resume", case.name, "-y").err
         wait_until(lambda: case.status()[0]["state"] == "current", "the remaining records", PATIENCE_S)
     assert [bytes(one.value) for one in case.target.records(case.name)[0]][-3:] == [b"v9", b"v13", b"v14"]
     assert case.status()[0]["skipped"] == 3

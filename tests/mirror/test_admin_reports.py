@@ -20,16 +20,16 @@ COPIED = CopyPosition(bytes(16), bytes(16), source_offset=100, target_offset=40)
     ("source_offset", "translated", "source_end", "expected", "words"),
     [
         (90, 30, 100, (10, 0, 0), "the group may consume up to 10 records again; no record is known to be lost"),
-        (90, 30, 120, (10, 20, 20), "up to 20 records will be lost with the source cluster, 20 of them unconsumed"),
+        (90, 30, 120, (10, 20, 20), "up to 20 records will be lost in the failover, 20 of them unconsumed"),
         (
             105,
             40,
             120,
             (0, 20, 15),
-            "after the failover the group consumes no record twice; up to 20 records will be lost with the source "
-            "cluster, 15 of them unconsumed",
+            "after the failover the group consumes no record twice; up to 20 records will be lost in the "
+            "failover, 15 of them unconsumed",
         ),
-        (130, 40, 120, (0, 30, 0), "up to 30 records will be lost with the source cluster, 0 of them unconsumed"),
+        (130, 40, 120, (0, 30, 0), "up to 30 records will be lost in the failover, 0 of them unconsumed"),
         (90, 30, None, (10, None, None), "the number of lost records is unknown"),
     ],
 )

@@ -195,7 +195,7 @@ def test_groups_that_run_or_have_run_on_the_target_are_not_moved(mirror_of, pair
     commit(mirror.target, "kept-raced", "kept", 6)
     failures = commit_groups(mirror.target, mirror.definition, plan, patience())
     assert isinstance(failures["group kept-late"], GroupActiveOnTarget)
-    assert "offset that the mirror did not write" in failures["group kept-raced"].message
+    assert "offset committed by another client" in failures["group kept-raced"].message
     mirror.follow()
     assert [committed(mirror.target, group, "kept") for group in groups] == [2, 2, 5, 6]
 
@@ -431,7 +431,7 @@ def test_denied_groups_are_one_problem_with_the_side_and_the_right(mirror_of, pa
         grant = "acl", "grant", "--principal", "User:other", "--operation", "read", "--group", group, "--yes"
         getattr(pair, side).logctl(*grant)
     [problem] = mirror.follower.run_once(patience())
-    assert problem.problem == f"the {side} denies access to groups {topic}-1, {topic}-2"
+    assert problem.problem == f"the {side} cluster denies access to groups {topic}-1, {topic}-2"
     assert f"grant {right} on" in problem.advice
     without = mirror.definition._replace(excluded_groups=(f"{topic}-*",))
     assert GroupFollower(mirror.source, mirror.target, without).run_once(patience()) == []

@@ -94,7 +94,7 @@ def test_acls_schemas_and_held_back_settings_arrive_by_the_failover(pair: Cluste
         options = (*only("all"), "--acls", "--schemas", *registries)
         text = dry_run(pair, *options).out
         assert "add ACL at failover: allow User:ann write on topic all" in text
-        assert "schemas: 1 subject; to add: all-value:1" in text
+        assert "schemas: 1 subject; versions to add to the target registry: all-value:1" in text
         assert (operations(pair.target, "all"), target.get("/subjects")) == (set(), [])
         pair.run_once(*options)
         assert target.get("/subjects/all-value/versions/1")["id"] == schema_id
@@ -166,7 +166,7 @@ def test_a_source_topic_that_is_created_again_changes_its_copy_only_after_resume
     pair.run_once(*options, code=1)
     assert copy() == ("-1", 1, {"describe"})
     preview = resume(pair, "reborn")
-    assert "with retention.ms=9000000 the target will delete records copied from the old topic" in preview
+    assert "with retention.ms=9000000 the target will delete records copied before the topic was recreated" in preview
     pair.run_once(*options)
     assert copy() == ("9000000", 2, {"read"})
 

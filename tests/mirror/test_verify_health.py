@@ -53,7 +53,7 @@ def test_a_delay_is_information_until_it_nears_the_retention():
     behind = ("info", "Mirror old is behind")
     assert titles(causes(status, retention_ms={"orders": -1})) == [behind]
     assert titles(causes(status, retention_ms={"orders": 4 * HOUR_MS + 4})) == [behind]
-    near = ("warning", "Mirror old is near the source's retention")
+    near = ("warning", "Mirror old may lose uncopied records")
     assert titles(causes(status, retention_ms={"orders": 4 * HOUR_MS})) == [near, behind]
 
 

@@ -88,7 +88,7 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
         ("  - upload: ../\n    hosts: a\n    to: /b\n", "a.yaml:4:13: ../ is not in the folder of the playbook"),
         ("  - tell: &x a\n  - tell: *x\n", "a.yaml:4:11: playbooks do not support YAML aliases"),
         ("  - {check: 'true', retries: 1}\n", "a.yaml:4:30: a playbook's `check` or `until` step cannot have retries"),
-        ("  - {tell: a, retries: 1}\n", "a.yaml:4:24: retries have no effect on an `approve` or `tell` step"),
+        ("  - {tell: a, retries: 1}\n", "a.yaml:4:24: retries have no effect on a playbook's `approve` or `tell` step"),
         (
             "  - {retries: 1, for_each: broker, steps: [tell: a]}\n",
             "a.yaml:4:15: a playbook loop cannot have `retries`",

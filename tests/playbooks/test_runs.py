@@ -232,7 +232,7 @@ def test_a_cluster_that_never_had_a_group_is_named_with_a_way_out(shell: Playboo
         [way_out] = re.findall("`logctl (.*?)`", warned)
         fresh(*way_out.replace("TOPIC", "orders").split(), "-y")
         fresh("topic", "delete", "orders", "-y")
-        assert "cannot lock this cluster" not in fresh("playbook", "run", path, "-y").err
+        assert "runs without the lock" not in fresh("playbook", "run", path, "-y").err
 
 
 def test_an_approval_needs_a_terminal_or_its_flag(shell: PlaybookShell) -> None:

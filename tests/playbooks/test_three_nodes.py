@@ -193,7 +193,7 @@ def test_a_rolling_restart_stops_at_a_node_that_stays_down_and_checks_again_on_r
     server.program("systemctl", systemctl_of(machines, "$node stop $here"))
     failed = machines("node", "restart", "--rolling", *here, code=1)
     server.program("systemctl", systemctl_of(machines))
-    assert "has no new process after its restart\nhint: no other node was stopped" in failed.err
+    assert "has no new process after its restart\nhint: no further node was stopped" in failed.err
     assert len(set(before) & set(pids(machines.data))) == 2
 
     machines(
@@ -338,7 +338,7 @@ def test_a_new_broker_takes_the_place_of_a_dead_one(three: ThreeNodes) -> None:
     wait_until(lambda: 3 in three.fenced_brokers(), "the cluster to notice")
     replace = "replace-dead-broker", "-p", "dead=3", "-p", f"new={new}"
     rehearsal = three("playbook", "rehearse", *replace).err
-    assert "stopped node 3 of the test cluster, because it is down in the real cluster" in rehearsal
+    assert "stopped node 3 of the rehearsal's test cluster: it is down in the real cluster" in rehearsal
     assert f"copy the replicas of broker 3 to broker {new}: done" in rehearsal
     three("playbook", "run", *replace, "-y")
     assert [one["id"] for one in three.json("node", "list")["nodes"]] == [1, 2, new]

@@ -322,7 +322,7 @@ def test_a_file_that_cannot_be_written_or_read_is_a_failure(nodes: RemoteNodes, 
         error = failure(events)
         assert isinstance(error, OperationFailed)
         assert "No such file" in error.message or "nonexistent" in error.message
-    assert "it is a folder" in failure(nodes.upload(None, b"x", str(tmp_path))).message
+    assert "the path is a folder" in failure(nodes.upload(None, b"x", str(tmp_path))).message
 
 
 # -- services and logs -------------------------------------------------------------------------------------------------

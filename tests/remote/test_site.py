@@ -127,7 +127,7 @@ def test_a_ca_that_expires_soon_is_named_in_a_warning(site: SshSite, monkeypatch
 def test_the_inventory_changes_an_installed_node_by_line(site: SshSite) -> None:
     site.add(1)
     done = site.install("k1")
-    assert "k1 has no TLS on CLIENTS and CONTROLLER and INTERNAL" in done.err
+    assert "k1 has no TLS on listeners CLIENTS and CONTROLLER and INTERNAL" in done.err
     assert "--secure needs a new cluster" in site.install("k1", "--secure").err
     settings, unit = site.file("k1", "properties"), site.file("k1", "service")
     settings.write_text(settings.read_text() + "log.retention.hours=-1\nssl.key.password=open sesame\n")

@@ -58,7 +58,10 @@ def reasons(reader, writer):
         ({"$ref": "#/title", "title": "t"}, "#/title: a JSON schema must be an object"),
         ({"dependencies": {"a": ["b", *({"n": n} for n in range(20_000))]}}, "#/dependencies: a: "),
         ({"anyOf": [{}] * 20_000}, "more than 20000 subschemas"),
-        ({"$id": "a" * 3000, "not": {"$id": "b" * 3000}}, "#/not: the ids of this subschema and its enclosing"),
+        (
+            {"$id": "a" * 3000, "not": {"$id": "b" * 3000}},
+            r"#/not: the \$id values of this subschema and its enclosing",
+        ),
         ({"anyOf": [TEXT, {"$ref": "#"}]}, "leads back to this subschema"),
     ],
 )

@@ -90,7 +90,7 @@ def test_a_metrics_port_in_use_is_named_with_its_service(folder: Path) -> None:
         options = "--with", f"connect:{free_port()}", "--metrics-port", port + 2
         failed = logctl("up", "--detach", "--port", 0, *options, *PATIENT, code=2)
     assert f"cannot serve metrics on 127.0.0.1:{port}" in failed.err
-    assert "service connect serves its metrics on --metrics-port minus 2" in failed.err
+    assert f"the connect service serves its metrics on port {port} (--metrics-port minus 2)" in failed.err
     assert states() == {"connect": "failed"}
 
 

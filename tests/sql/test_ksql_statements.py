@@ -156,7 +156,7 @@ def test_a_subject_that_cannot_give_the_columns_is_refused(schema, named):
         (f"STREAM s (a INT KEY, b INT KEY, c INT) WITH ({JSON})", "KAFKA holds a single column"),
         (f"STREAM s (a MAP<STRING, INT> KEY, c INT) WITH ({JSON}, KEY_FORMAT='JSON')", "key cannot have the type"),
         (f"STREAM s (a INT) WITH ({JSON}, TIMESTAMP='b')", "not a column"),
-        (f"STREAM s (a INT) WITH ({JSON}, TIMESTAMP='a')", "column A has the unsuitable type INTEGER"),
+        (f"STREAM s (a INT) WITH ({JSON}, TIMESTAMP='a')", "column A, which has the unsuitable type INTEGER"),
         (f"STREAM s (a STRING) WITH ({JSON}, TIMESTAMP='a')", "TIMESTAMP_FORMAT is missing"),
         (f"STREAM s (a STRING) WITH ({JSON}, TIMESTAMP='a', TIMESTAMP_FORMAT='QQ')", "unsupported part QQ"),
     ],

@@ -68,7 +68,7 @@ def test_a_shown_schema_is_a_file_of_the_same_schema(orders, tmp_path):
     ("arguments", "code", "message"),
     [
         (("show", "ordres"), 1, "did you mean orders?"),
-        (("show", "orders", "7"), 1, "its versions are 1, 2, 3"),
+        (("show", "orders", "7"), 1, "the versions of subject orders are 1, 2, 3"),
         (("show", "orders", "v1"), 2, "'v1' is not a valid schema version"),
         (("show", "--id", "9"), 1, "no schema has the id 9"),
         (("show",), 2, "give either a subject name or a schema id with --id"),

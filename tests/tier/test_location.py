@@ -69,7 +69,9 @@ def test_an_unusable_url_is_refused_without_being_repeated(url: str, words: str)
     assert "hunter2" not in raised.value.message + raised.value.hint
 
 
-@pytest.mark.parametrize(("query", "hint"), [("region=a;sse=AES256", "join parameters with &"), ("region=a b", "")])
+@pytest.mark.parametrize(
+    ("query", "hint"), [("region=a;sse=AES256", "separate the parameters in the URL with &"), ("region=a b", "")]
+)
 def test_a_wrong_value_gets_the_hint_about_separators_only_if_it_holds_another_parameter(query: str, hint: str) -> None:
     with pytest.raises(UsageError, match="the parameter region") as raised:
         parse_url(f"s3://bucket?{query}")

@@ -162,7 +162,7 @@ def test_restore_keeps_committed_records_with_all_fields(logctl: TierCommands, a
     assert "is the source of the segments" in logctl.text(f"tier restore paid --tier {bucket}", code=5)
 
     line = f"tier restore paid --tier {bucket} --as repaid --config remote.storage.enable=true"
-    assert "without 3 aborted transactions" in logctl.text(f"{line} --dry-run")
+    assert "except the records of 3 aborted transactions" in logctl.text(f"{line} --dry-run")
     logctl(line)
     for partition in 0, 1:
         old, new = (fields(address, topic, partition) for topic in ("paid", "repaid"))
@@ -202,7 +202,8 @@ def test_restore_lists_the_store_and_asks_for_the_topic_id(logctl: TierCommands,
     assert "--topic-id" in logctl.text(f"tier restore twice --tier {old.root}", code=2)
     logctl(f"tier restore twice --tier {old.root} --topic-id {new.folder[-22:]}")
     assert read_values(address, "twice") == [value_of(5)]
-    assert "that differ" in logctl.text(f"tier restore twice --tier {old.root} --topic-id {old.folder[-22:]}", 5)
+    refusal = logctl.text(f"tier restore twice --tier {old.root} --topic-id {old.folder[-22:]}", 5)
+    assert "holds records that do not match the remote store" in refusal
 
 
 def test_restore_refuses_targets_that_would_mix_or_lose_records(
@@ -229,7 +230,8 @@ def test_restore_goes_on_after_damage_only_with_the_flag(logctl: TierCommands, a
     assert "offsets 2 to 3" in logctl.text(line, code=1)
     output = logctl.text(f"{line} --skip-damaged")
     assert [part for part in ("offsets 2 to 3", "skipped offsets 5 to 5") if part not in output] == []
-    assert "restored 3 records to topic damaged; the topic is incomplete: skipped 3 offsets\n" in output
+    incomplete = "the topic is incomplete (missing or damaged segments)"
+    assert f"restored 3 records to topic damaged; {incomplete}: skipped 3 offsets\n" in output
     assert read_values(address, "damaged") == [value_of(0), value_of(1), value_of(4)]
 
 
@@ -240,7 +242,8 @@ def test_restore_stops_at_lost_manifests_of_the_first_and_last_segment(logctl: T
     line = f"tier restore ends --tier {made.root}"
     assert "has no manifest" in logctl.text(line, code=1)
     output = logctl.text(f"{line} --skip-damaged")
-    assert "incomplete: skipped 2 offsets and an unknown number at the end of 1 partition" in output
+    incomplete = "the topic is incomplete (missing or damaged segments)"
+    assert f"{incomplete}: skipped 2 offsets and an unknown number at the end of 1 partition" in output
 
 
 def many_batches(root: Path, name: str, segments: int) -> tuple[MadeTopic, list[bytes]]:

@@ -63,7 +63,7 @@ def test_help_is_one_page_with_the_usable_keys_of_the_view_first():
     with replayed("brokers", size=(120, 24)) as dash:
         dash.wait_for("running")
         dash.press("?")
-        screen = dash.wait_for("Keys that change the cluster are hidden")
+        screen = dash.wait_for("Shortcuts that change the cluster are hidden")
         assert screen.index("log directories") < screen.index("Every view")
         assert "drain" not in screen
         dash.press("?")

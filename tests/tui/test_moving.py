@@ -102,7 +102,7 @@ def test_a_stopped_move_goes_on_and_can_be_resumed_and_cancelled(nodes):
         dash.press("y")
         dash.wait_for("1 of 2 partitions")
         dash.press("x")
-        screen = dash.wait_for("stopped following the move job; 1 partition still moves, throttled")
+        screen = dash.wait_for("stopped tracking the reassignment; 1 partition still moves, throttled")
         assert "cancelled" not in screen
         assert "warning" not in screen
         dash.wait_for("Cancel the moves   Resume   Undo")

@@ -248,9 +248,9 @@ def test_nothing_is_written_read_only_or_from_a_masked_record(node):
     with dashboard(node.address, "messages", "orders", properties=["logctl.mask=value:$.card"]) as dash:
         dash.wait_for("order-1499")
         dash.press("e")
-        dash.wait_for("a record with masked data cannot be edited")
+        dash.wait_for("a record changed by a masking rule cannot be edited")
         dash.press("P")
-        assert "Write a copy" not in dash.wait_for("a record with masked data cannot be copied")
+        assert "Write a copy" not in dash.wait_for("a record changed by a masking rule cannot be copied")
         assert not dash.app.jobs
 
 

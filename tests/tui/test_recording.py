@@ -92,7 +92,7 @@ def test_a_file_that_was_cut_off_is_read_to_its_last_line(tmp_path):
     found = load(path)
     assert 0 < len(found.readings["topics"]) < 40
     assert found.damage.startswith(
-        "the recording file was cut off, or is still being written: no data after 1970-01-01"
+        "the dashboard recording was cut off, or is still being written: no data after 1970-01-01"
     )
 
 
@@ -200,7 +200,7 @@ def played(recorded):
 def test_readings_come_at_their_times(played):
     player, clock, got = played
     player.watch([PolledSource("topics", 1.0, lambda session, visible: ReadItems(()))])
-    assert "data was recorded only from 1970-01-01T00:16:41" in got[-1].error.message
+    assert "has this view's data only from 1970-01-01T00:16:41" in got[-1].error.message
     clock.now_s = 2.0
     player.turn()
     player.turn()
@@ -219,7 +219,7 @@ def test_readings_come_at_their_times(played):
 def test_a_source_that_was_not_recorded_says_so(played):
     player, _, got = played
     player.watch([PolledSource("acls", 1.0, lambda session, visible: ReadItems(()))])
-    assert got[0].error.message == "this view's data is not in this recording"
+    assert got[0].error.message == "this view's data is not in the dashboard recording"
 
 
 def test_it_goes_from_finding_to_finding(played):

@@ -161,7 +161,7 @@ def _explain_right(rules: Sequence[Rule], case: AccessCase, settings: Authorizer
     if settings.allow_without_acl is None and not index.covers(question.resource, question.name) and not allowed:
         allowed, reason = None, f"the resource has no ACL, so access depends on the broker setting {ALLOW_WITHOUT_ACL}"
     elif allowed is False and settings.super_users is None:
-        reason += f", unless the principal is listed in the broker setting {SUPER_USERS}"
+        reason += f", unless the principal is listed in the broker setting {SUPER_USERS}, which logctl cannot read"
     if case.principal in (settings.super_users or ()):
         return Explanation(case, True, reason, (), ())
     return Explanation(case, allowed, reason, deciding, tuple(_changes(by_entry, question, case, allowed)))

@@ -52,7 +52,7 @@ class ExplainedAccess(TypedDict):
     allowed: Annotated[bool | None, "whether access is allowed; null: depends on client host or broker settings"]
     reason: str
     acls: Annotated[list[AppliedAcl], "the ACLs that match the request, with the deciding ACL first"]
-    changes: Annotated[list[str], "ACL commands that together would deny allowed access, or allow denied access"]
+    changes: Annotated[list[str], "ACL commands that together would deny the checked access if allowed, else allow it"]
 
 
 def _answer(item: Mapping[str, Any]) -> str:

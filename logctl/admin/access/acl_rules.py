@@ -105,7 +105,7 @@ class Rule(NamedTuple):
         if not self.resource_name:
             raise UsageError(f"an ACL needs a {self.resource_type} name, or '*' for any name")
         if self.pattern_type not in _OF_RULES:
-            raise UsageError(f"an ACL's pattern type must be literal or prefixed, not {self.pattern_type}")
+            raise UsageError(f"an ACL's pattern type must be 'literal' or 'prefixed', not {self.pattern_type!r}")
         if self.permission not in ("allow", "deny"):
             raise UsageError(f"an ACL's permission must be allow or deny, not {self.permission!r}")
         if self.resource_type == "cluster" and (self.resource_name, self.pattern_type) != (CLUSTER_NAME, "literal"):
@@ -134,7 +134,7 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
     it, unless literal was given for a resource that can have such a name."""
     pattern = "literal" if given is None else word_from("pattern type", given)
     if pattern not in _OF_RULES:
-        raise UsageError(f"an ACL's pattern type must be literal or prefixed, not {pattern}")
+        raise UsageError(f"an ACL's pattern type must be 'literal' or 'prefixed', not {pattern!r}")
     literally = pattern == "literal" and given is not None
     for kind, name in names:
         if name.strip() == ANYWHERE or "*" not in name or (literally and kind != "topic"):

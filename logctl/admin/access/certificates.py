@@ -77,7 +77,7 @@ def make(folder: Path, wanted: Sequence[WantedCertificate], days: int, *, replac
             raise UsageError(
                 f"{folder / one.name}.pem is a {kind} certificate, and cannot be renewed "
                 f"as a {'node' if one.names else 'client'} certificate",
-                f"to renew the existing certificate, name it with --{kind}; or use another certificate name",
+                f"to renew the existing {kind} certificate, use --{kind} {one.name}; or use another certificate name",
             )
     left = [one._replace(names=tuple(dict.fromkeys((*before.get(one.name, ()), *one.names)))) for one in left]
     return made + [authority.issue(one.name, NODES if one.names else CLIENTS, one.names, days) for one in left]

@@ -19,7 +19,8 @@ def from_flags(texts: Sequence[str], ask: Callable[[str], str]) -> dict[str, Sec
         name, _, place = text.partition("=")
         if not name or not is_reference(place):
             raise UsageError(
-                f"--user {name}: a user name and a password source are required", "write --user NAME=file:PATH"
+                f"--user {name}: expected a user name, '=' and where to read the password, such as file:PATH",
+                "write --user NAME=file:PATH",
             )
         found[name] = resolve(place, f"the password of {name}", ask)
     return found

@@ -29,7 +29,7 @@ class ListedQuota(TypedDict):
 class DescribedLimit(TypedDict):
     limit: str
     value: Annotated[float, "the quota limit, in bytes/s, percent of a thread's time, or a count per second"]
-    each: Annotated[str, "the quota limit's scope: 'per broker', or 'of the controller' (cluster-wide)"]
+    each: Annotated[str, "where the quota limit applies: 'per broker', or 'of the controller' (once for the cluster)"]
     meaning: str
 
 
@@ -99,7 +99,7 @@ DESCRIBED = Listing(
 
 
 class AppliedQuota(TypedDict):
-    role: Annotated[str, "'applies' for the quota in effect, 'shadowed' for a quota of lower precedence"]
+    role: Annotated[str, "'applies' for the quota in effect, 'shadowed' for a matching quota that it overrides"]
     of: Annotated[str, "the user, client id or IP address that the quota applies to, as one string"]
     value: Annotated[float, "the quota limit, in bytes/s, percent of a thread's time, or a count per second"]
 
@@ -107,7 +107,7 @@ class AppliedQuota(TypedDict):
 class ExplainedLimit(TypedDict):
     name: Annotated[str, "the quota limit's name, such as producer_byte_rate"]
     limit: Annotated[float | None, "the value of the quota limit in effect; null: not limited"]
-    rate: Annotated[float | None, "the client's highest measured rate on any broker; null: not reported"]
+    rate: Annotated[float | None, "the client's highest rate on any broker, in the quota's unit; null: not reported"]
     broker: Annotated[int | None, "id of the broker on which the client's measured rate is highest"]
     pause_ms: Annotated[int | None, "the client's current throttle time on the broker where its rate is highest"]
     quotas: Annotated[list[AppliedQuota], "the quotas that match the client, the effective quota first"]

@@ -87,7 +87,7 @@ class Subject(NamedTuple):
             raise UsageError(
                 "invalid quota entity: "
                 + (
-                    f"Kafka has no quotas for {' with '.join(kinds)}"
+                    f"Kafka has no quotas that combine the entity types {' and '.join(kinds)}"
                     if kinds
                     else "no user, client id or IP address was named"
                 ),
@@ -260,7 +260,7 @@ class ChangeQuota(NamedTuple):
         """Raises UsageError for what Kafka would refuse."""
         self.subject.check()
         if not self.changes:
-            raise UsageError("no quota limit was named", f"valid limits: {', '.join(LIMITS)}")
+            raise UsageError("no quota limit was given", f"valid limits: {', '.join(LIMITS)}")
         of_address = self.subject.parts[0][0] == "ip"
         for key in self.changes:
             check_key(key)

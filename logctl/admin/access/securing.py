@@ -37,6 +37,12 @@ if TYPE_CHECKING:
     from logctl.admin.contexts.session import Session
 
 _STAGES: Final = ("off", "allow", "prefer", "require")
+_MEANINGS: Final = {
+    "off": "no TLS",
+    "allow": "clients may use TLS and log in",
+    "prefer": "TLS between nodes, optional for clients",
+    "require": "all connections need TLS",
+}
 _MODE: Final = "ssl.mode"
 _KEYSTORE: Final = "ssl.keystore.location"
 _ANONYMOUS: Final = "User:ANONYMOUS"
@@ -66,9 +72,10 @@ class SecureRequest(NamedTuple):
             _refuse_own_security(session, folder)
         if self.stage == "require" and session.approach.protocol == "PLAINTEXT":
             raise Declined(
-                "security stage 'require' would lock logctl out: logctl connects without TLS, which that stage refuses",
-                f"run `logctl node secure prefer` first, then add -C {folder.name} "
-                f"or --command-config {shlex.quote(str(admin_properties(folder)))}",
+                "`logctl node secure require` would lock logctl out: it makes TLS mandatory, and logctl connects "
+                "without TLS",
+                f"run `logctl node secure prefer` first, then repeat `logctl node secure require` "
+                f"with -C {folder.name} or --command-config {shlex.quote(str(admin_properties(folder)))}",
             )
         behind = tuple(node for node in restart.nodes if stages[node.node_id] != self.stage)
         return SecureNodes(self.stage, restart._replace(nodes=behind), stages)
@@ -82,7 +89,7 @@ def _stages_of_brokers(cluster: Cluster, deadline: Deadline) -> dict[int, str]:
         if _MODE not in values:
             raise UsageError(
                 f"broker {entity.name} has no setting {_MODE}",
-                "`logctl node secure` needs current logctl nodes, not Apache Kafka or an older logctl",
+                "`logctl node secure` needs nodes that run this logctl version, not Apache Kafka or an older logctl",
             )
         stages[int(entity.name)] = values[_MODE] if values.get(_KEYSTORE) else "off"
     return stages
@@ -98,7 +105,7 @@ def _refuse_own_security(session: Session, folder: Path) -> None:
     if not admin_properties(folder).exists() and list_users(session.cluster, session.deadline, [ADMIN]).users:
         raise Declined(
             f"user {ADMIN} already exists, and securing the nodes would replace its password",
-            f"delete user {ADMIN} first, or {_BY_HAND}",
+            f"delete user {ADMIN} before you run `logctl node secure`, or {_BY_HAND}",
         )
 
 
@@ -114,11 +121,11 @@ class SecureNodes(NamedTuple):
         for node_id, stage in self.stages.items():
             now = _STAGES.index(stage)
             if abs(wanted - now) > 1:
+                following = _STAGES[now + (1 if wanted > now else -1)]
                 raise OperationFailed(
-                    f"node {node_id} cannot go from security stage '{stage}' straight to '{self.stage}': "
+                    f"node {node_id} cannot go from {_stage_text(stage)} straight to {_stage_text(self.stage)}: "
                     f"the stages are {', '.join(_STAGES)}, and none may be skipped",
-                    f"run `logctl node secure {_STAGES[now + (1 if wanted > now else -1)]}` first, "
-                    "to reach the next security stage",
+                    f"run `logctl node secure {following}` first ({_MEANINGS[following]})",
                 )
 
     def wants(self) -> Wants:
@@ -126,15 +133,13 @@ class SecureNodes(NamedTuple):
         return wants._replace(looks=(*wants.looks, Resource("security", self.restart.folder)))
 
     def plan(self, snapshot: Snapshot) -> Plan:
-        title = f"switch the nodes to security stage '{self.stage}' of the TLS and login setup"
+        title = f"switch the nodes to {_stage_text(self.stage)}"
         if not self.restart.nodes:
-            return Plan(
-                title, notes=(f"all nodes are already at security stage '{self.stage}' of the TLS and login setup",)
-            )
+            return Plan(title, notes=(f"all nodes are already at {_stage_text(self.stage)}",))
         restarts, folder = self.restart.plan(snapshot), Resource("security", self.restart.folder)
         before = snapshot.states[folder]
         first = f", certificates and a super user named {ADMIN}" if before == {"stage": "off"} else ""
-        sentence = f"store {_MODE}={self.stage} (the stage of the TLS and login setup){first} in {folder.name}"
+        sentence = f"store {_MODE}={self.stage} ({_MEANINGS[self.stage]}){first} in data folder {folder.name}"
         store = Step("security.store", sentence, {"folder": folder.name, "stage": self.stage}, about=(folder,))
         effect = (
             "are refused from now on"
@@ -148,6 +153,10 @@ class SecureNodes(NamedTuple):
             warnings=(*restarts.warnings, f"clients without a login {effect}"),
             wants=Wants(looks=self.wants().looks),
         )
+
+
+def _stage_text(stage: str) -> str:
+    return f"security stage '{stage}' ({_MEANINGS[stage]})"
 
 
 def observe_stages(cluster: Cluster, folders: tuple[str, ...], deadline: Deadline) -> ObservedStates:

@@ -113,7 +113,7 @@ class CreateToken(NamedTuple):
     def plan(self, snapshot: Snapshot) -> Plan:
         [resource] = self.wants().looks
         if snapshot.states[resource] is not None:
-            raise UsageError(f"{self.path} already exists", "choose a token file that does not exist yet")
+            raise UsageError(f"{self.path} already exists", "choose a new file to save the delegation token in")
         title = f"create a delegation token{f' for {self.owner}' if self.owner else ''} and save it in {self.path}"
         step = Step("token.create", title, self._asdict())
         return Plan(title, (Change(resource, None, {"issued": True}),), (step,), wants=self.wants())

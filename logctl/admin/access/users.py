@@ -412,7 +412,7 @@ def _password(arguments: Mapping[str, Any]) -> Secret:
     found = resolve(arguments["password_from"], purpose, _nobody_to_ask)
     if not found:
         source = arguments["password_from"]
-        raise UsageError(f"{purpose}, read from {source}, is empty", f"store the password in {source}")
+        raise UsageError(f"{purpose}, read from {source}, is empty", f"{source} must contain the password")
     return found
 
 

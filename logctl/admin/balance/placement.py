@@ -64,7 +64,8 @@ class _Placer:
             return
         if partition.pinned:
             raise Declined(
-                f"topic {partition.place[0]} is pinned with --pin, but this reassignment must move its replicas",
+                f"topic {partition.place[0]} is pinned (--pin forbids moving its replicas), "
+                "but this reassignment must move them",
                 f"change --pin so that it does not match topic {partition.place[0]}",
             )
         self._assign(index, replicas)

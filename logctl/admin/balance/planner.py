@@ -154,7 +154,7 @@ def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str
     if layout.goal.replace and layout.goal.by is None:
         return "--replace puts all replicas of a broker on one other broker; add --balance replicas"
     if partitions[0].factor == 1 and layout.goal.by is None:
-        return "with replication factor 1, each partition stays on its preferred leader; add --balance replicas"
+        return "with replication factor 1, only each preferred leader's replica is kept; add --balance replicas"
     if layout.goal.fill is not None:
         return (
             "this command moves replicas only to the broker that you named; "
@@ -165,7 +165,7 @@ def _obstacle(layout: ReplicaLayout, indexes: list[int], gaps: TopicGaps) -> str
     if any(one.pinned for one in partitions):
         return "partitions without a leader cannot move"
     if gaps.replicas <= 1 and any(set(one.lagging) - layout.goal.leaving for one in partitions):
-        return "replicas that are out of sync cannot become leaders"
+        return "leaders stay uneven, because replicas that are out of sync cannot become leaders"
     return "the rack layout, or replicas on excluded or stopped brokers, prevent an even spread"
 
 

@@ -183,14 +183,15 @@ def revoke(
     allowing, denying = bool(principal or host), bool(deny_principal or deny_host)
     if allowing and denying:
         raise UsageError(
-            "allow and deny ACLs cannot be revoked in one command", "revoke allow ACLs and deny ACLs separately"
+            "allow and deny ACLs cannot be revoked in one command",
+            "run `logctl acl revoke` twice: once for the allow ACLs, once for the deny ACLs",
         )
     kind = permission or ("deny" if denying else "allow" if allowing else None)
     resources = resources_of(topic, group, cluster, transactional_id, delegation_token, user_principal)
     principals = [*principal, *deny_principal]
     if not (principals or resources):
         raise UsageError(
-            "neither a principal nor a resource was named",
+            "cannot revoke ACLs: neither a principal nor a resource was named",
             "select the ACLs to revoke with --principal, or with a resource option such as --topic",
         )
     spelt = pattern if resources or pattern != "literal" else "any"

@@ -89,7 +89,7 @@ def groups(
     source: _Source = None,
     groups: _Groups = (),
     source_lost: Annotated[
-        bool, Argument("Do not connect to the source cluster; use the group offsets that the mirror last read there.")
+        bool, Argument("Do not connect to the source cluster; use the mirror's last saved copy of its group offsets.")
     ] = False,
 ) -> View:
     """Show each consumer group's offsets on the source, their translation, and its offsets on the target."""
@@ -180,7 +180,7 @@ def failover(
 def resume(
     topics: Annotated[
         tuple[str, ...],
-        Argument("Source topics to resume, each with optional partition numbers, such as orders:0,3.", "TOPIC[:0,1]"),
+        Argument("Source topics to resume mirroring, with optional partitions, such as orders:0,3.", "TOPIC[:0,1]"),
     ],
     *,
     mirror: _MirrorOption = None,

@@ -24,7 +24,13 @@ ThrottleOrDefault = Annotated[
 ]
 Batch = Annotated[int | None, Argument("Move at most N partitions at a time.", "N")]
 PerBroker = Annotated[int, Argument("Let each broker send or receive at most N partitions at a time.", "N")]
-Tolerance = Annotated[int, Argument("Percentage by which a broker's load may differ from an even share.", "PERCENT")]
+Tolerance = Annotated[
+    int,
+    Argument(
+        "Percentage by which a broker's bytes, replicas, write rate or leaders may differ from an even share.",
+        "PERCENT",
+    ),
+]
 Pinned = Annotated[tuple[str, ...], Argument("Do not move replicas of this topic: a name or a shell pattern.", "TOPIC")]
 Allow = Annotated[
     tuple[str, ...], Argument("Proceed even if this safety check (such as disk, racks or min-isr) fails.", "GATE")

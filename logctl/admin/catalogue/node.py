@@ -164,7 +164,8 @@ def drain(
     from logctl.admin.nodes.decommission import Decommission
 
     drained = Decommission(node, drain=True, only_drain=True, pace=pace_or_default(throttle, batch, per_broker, allow))
-    return ContinuableMoves(with_cordon(f"cordon and drain node {node}", node, True, drained) if cordon else drained)
+    title = f"move all replicas off node {node} and keep new replicas off it"
+    return ContinuableMoves(with_cordon(title, node, True, drained) if cordon else drained)
 
 
 @change(risk=Risk.DISRUPTIVE, example={"node": 4, "throttle": "50MiB"})
@@ -300,7 +301,7 @@ def restart(
 def switch_engine(
     nodes: Annotated[
         tuple[str, ...],
-        Argument("Ids or machine names of the nodes whose broker engine is switched. Default: all nodes.", "NODE"),
+        Argument("Ids or machine names of the nodes to switch to Apache Kafka or logctl. Default: all nodes.", "NODE"),
     ] = (),
     *,
     to: Annotated[

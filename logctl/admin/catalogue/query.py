@@ -119,9 +119,9 @@ def restart(
     start: Annotated[
         Literal["earliest", "committed", "latest"],
         Argument(
-            "The offsets at which the query starts reading its input streams: earliest, last committed or latest.",
+            "The offsets at which the query starts reading its input streams: earliest, committed or latest.",
             option="--from",
-            missing="no start position was given for the query",
+            missing="--from is missing: the offsets at which the restarted query starts reading",
             missing_hint="add --from earliest, --from committed or --from latest",
         ),
     ],

@@ -111,7 +111,7 @@ def set_(
         Argument(
             "The quota limits to set, such as producer_byte_rate=10MiB or request_percentage=200.",
             "LIMIT=VALUE",
-            missing="no quota limit was named",
+            missing="no quota limit was given",
         ),
     ],
     *,

@@ -190,7 +190,7 @@ def execute(
     ] = None,
     drain: Annotated[tuple[str, ...], Argument("Move all replicas off this broker.", "BROKER")] = (),
     replace: Annotated[
-        Pairs, Argument("Move all replicas of BROKER, which may be down, to broker NEW.", "BROKER=NEW")
+        Pairs, Argument("Move all replicas of BROKER, which may be down, to NEW-BROKER.", "BROKER=NEW-BROKER")
     ] = None,
     replication_factor: Annotated[Pairs, Argument("Change the replication factor of TOPIC to N.", "TOPIC=N")] = None,
     repair_racks: Annotated[bool, Argument("Spread each partition's replicas evenly across racks.")] = False,

@@ -116,7 +116,7 @@ def diff(
         return diff_view(session, versions_diff(session, subject, old, new), exit_code)
     if new is not None:
         raise UsageError(
-            "--file is compared with one version of the subject, but two versions were named",
+            "--file can be compared with only one version of the subject, but two versions were named",
             "name only one schema version, or omit --file to compare the two versions",
         )
     return diff_view(session, file_diff(session, subject, old, file, file_format, reference or {}), exit_code)
@@ -147,8 +147,8 @@ def check(
     reference: Annotated[
         Mapping[str, str] | None,
         Argument(
-            "A schema that the schema file refers to. NAME is the Avro type name, Protobuf import or JSON Schema $ref "
-            "in the file. With --against, give the referenced schema's file instead of SUBJECT.",
+            "A schema that the schema file refers to, as NAME=SUBJECT[:VERSION], or as NAME=FILE when checking against "
+            "files (--against). NAME is the Avro type name, Protobuf import or JSON Schema $ref in the schema file.",
             "NAME=SUBJECT[:VERSION]",
         ),
     ] = None,
@@ -273,8 +273,8 @@ def mode(
     mode: Annotated[
         Literal["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", "default"],
         Argument(
-            "The new mode of the subjects, or with --global of the schema registry: READWRITE, READONLY, "
-            "READONLY_OVERRIDE, IMPORT, or `default` to unset the mode.",
+            "The mode to set for the named subjects (with --global: for the whole schema registry): READWRITE, "
+            "READONLY, READONLY_OVERRIDE, IMPORT, or `default` to unset the mode.",
             "REGISTRY-MODE",
             missing="no schema registry mode was named",
             missing_hint="to see the schema registry's current modes, run `logctl schema settings`",

@@ -17,7 +17,7 @@ def apply(
     files: Annotated[
         tuple[str, ...],
         Argument(
-            "State files in YAML or JSON, or folders of such files; '-' reads stdin.",
+            "YAML or JSON files that declare the desired cluster state, or folders of such files; '-' reads stdin.",
             "FILE",
             missing="no file with the desired cluster state was named",
         ),

@@ -100,7 +100,8 @@ def enable(
     topics: Topics,
     *,
     local_retention: Annotated[
-        str | None, Argument("Keep uploaded records on the brokers' disks for this long, such as 1d.", "DURATION")
+        str | None,
+        Argument("How long the brokers' disks keep records that are also in remote storage, such as 1d.", "DURATION"),
     ] = None,
     local_size: Annotated[
         str | None, Argument("Keep this many bytes of each partition on the brokers' disks, such as 10GB.", "SIZE")
@@ -166,7 +167,7 @@ def restore(
     ] = None,
     partitions: Annotated[
         int | None,
-        Argument("Number of partitions of the new topic. Default: the highest stored partition number plus 1."),
+        Argument("Partition count of the new topic. Default: the highest partition number in remote storage plus 1."),
     ] = None,
     replication_factor: Annotated[
         int | None,

@@ -387,7 +387,10 @@ def clone(
 
     elsewhere = None if from_bootstrap is None and from_context is None else ClusterTarget(from_bootstrap, from_context)
     if target is None and elsewhere is None:
-        raise UsageError("the new topic was not named", "give the new topic's name after the source topic's name")
+        raise UsageError(
+            f"cannot clone topic {source}: the new topic was not named",
+            "give the new topic's name after the source topic's name",
+        )
     settings = plain_settings(config or {})
     wanted = CloneTopic(source, target or source, None, partitions, replication_factor, settings, if_not_exists)
     return CloneFrom(wanted, elsewhere)

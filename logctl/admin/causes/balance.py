@@ -60,7 +60,7 @@ def _by_bytes(view: ClusterView) -> Iterator[Cause]:
         "cluster",
         "Data is spread unevenly over brokers",
         f"broker {most} holds {size_text(loads[most])}, broker {least} only {size_text(loads[least])}",
-        hint="move replicas to the emptier brokers",
+        hint="move replicas to the brokers that hold less data",
         remedies=[change_remedy("spread data evenly over the brokers", "reassign execute", balance="bytes")],
         variant="bytes",
     )

@@ -114,7 +114,7 @@ def _broker_down(
             f"{counted(refusing, 'partition')} refusing writes, {damage.under_replicated[broker]:,} under-replicated"
         )
     if not damage.topics[broker]:
-        detail = "the broker holds no replicas"
+        detail = f"broker {broker} holds no replicas"
     if (fault := evidence.faults.get(broker)) and fault.full_volume:
         detail = f"{fault.full_volume}; {detail}"
     return cause(
@@ -209,7 +209,7 @@ def quorum_causes(evidence: Evidence, unexplained: Unexplained) -> Iterator[Caus
         detail = "leader elections and metadata changes stop until a majority of the quorum's voters runs"
     elif late:
         title = f"Quorum at risk: {'voter' if len(late) == 1 else 'voters'} {listed(late_ids)} behind"
-        detail = f"metadata changes need {len(voters) // 2 + 1} of {len(voters)} voters to be in sync"
+        detail = f"metadata changes need {len(voters) // 2 + 1} of {len(voters)} voters in sync; {len(late)} behind now"
     else:
         title, detail = "Quorum at risk", layout[0].sentence
     dead = [node_id for node_id in (evidence.local if leaderless else late_ids) if _startable(evidence, node_id)]

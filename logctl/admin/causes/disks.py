@@ -65,7 +65,7 @@ def _is_freeing(volume: FillingVolume) -> bool:
 
 
 def _culprit_text(volume: FillingVolume) -> str:
-    freeing = f"disk space is being freed ({size_text(volume.freeing_bytes)} still to go)"
+    freeing = f"disk space is being freed ({size_text(volume.freeing_bytes)} of deleted segments)"
     if volume.topic_rate:
         growing = f"topic {volume.topic} grows by {rate_text(volume.topic_rate)}"
         return f"{growing}; {freeing}" if _is_freeing(volume) else growing
@@ -90,7 +90,10 @@ def _hint(evidence: Evidence, volume: FillingVolume) -> str:
         return FREE_SPACE_HINT if _knows_deletions(volume) else wait + FREE_SPACE_HINT
     retention = evidence.retention.get(volume.topic)
     if retention is not None and not retention.deletes:
-        return f"topic {volume.topic} is compacted, so retention frees no space: compact it, or enlarge the volume"
+        return (
+            f"topic {volume.topic} has cleanup.policy=compact, so retention frees no space: "
+            "trigger a compaction, or enlarge the volume"
+        )
     if retention is not None and retention.local is not None:
         return _tiered_hint(volume.topic, retention.local, is_late=is_retention_late(evidence, volume))
     if retention is not None and is_retention_late(evidence, volume):

@@ -124,7 +124,7 @@ PARTITION_FAULTS: Final = {
     "under-min-isr": "below min.insync.replicas",
     "at-min-isr": "at min.insync.replicas",
     "under-replicated": "under-replicated",
-    "internal-topics": "with too few assigned replicas",
+    "internal-topics": "with fewer replicas than configured",
 }
 """The checks that report one finding per topic, with the state of the partitions."""
 

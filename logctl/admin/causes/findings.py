@@ -29,7 +29,7 @@ _TITLES: Final = {
     "group-coordinators": "Some groups have no coordinator",
     "lagging-quorum": "Observers lag behind the metadata quorum",
     "offline-log-dirs": "A log directory is offline",
-    "rack-spread": "Partitions are in too few racks",
+    "rack-spread": "Replicas use fewer racks than possible",
     "stuck-moves": "A reassignment is stuck",
 }
 _FEW: Final = 4
@@ -151,9 +151,9 @@ def _blocking_move(view: ClusterView, found: Sequence[HealthFinding], blocked: l
         severity_of(found),
         "cluster",
         f"Reassignment blocks {counted(len(blocked), 'partition')}",
-        f"writes with acks=all fail until the new replicas are in sync: {topics_text(found)}",
-        hint="a reassignment's new replicas count towards min.insync.replicas before they are in sync; "
-        "let the reassignment finish",
+        f"writes with acks=all fail until the reassigned replicas are in sync: {topics_text(found)}",
+        hint="let the reassignment finish: the replicas that it adds raise the required number of in-sync replicas "
+        "(up to min.insync.replicas) before they have caught up",
         effects=effects_of(found),
         remedies=[*faster, change_remedy("cancel the reassignment", "reassign cancel", partitions=blocked)],
         variant="blocking move",

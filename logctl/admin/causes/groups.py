@@ -86,8 +86,8 @@ def _stalled(evidence: Evidence, backlog: Backlog) -> Cause | None:
         hint = "the group may be slow rather than stalled: `logctl group lag --for 30s` shows whether it is stalled"
     if backlog.members:
         hint += (
-            "; a group with members cannot be reset, so to skip the record at the committed offset, logctl first "
-            "removes the members, which then rejoin"
+            "; a group with members cannot be reset, so skipping that record needs `logctl group reset "
+            "--remove-members`; the removed members then rejoin"
         )
     return cause(
         "group-stalled",
@@ -170,7 +170,7 @@ def _partition_effects(stuck: Sequence[Judged]) -> list[str]:
 
 def _partition_text(entry: PartitionLag) -> str:
     if _lost_records(entry):
-        return f"{counted(_lost_records(entry), 'record')} deleted before being read"
+        return f"{counted(_lost_records(entry), 'record')} deleted before being read by the group"
     return f"{counted(entry.lag or 0, 'record')} unread from offset {entry.committed:,}"
 
 
@@ -218,7 +218,7 @@ def _lost(backlog: Backlog) -> Cause | None:
         f"group {backlog.group}",
         f"Group {backlog.group} has lost unread records",
         f"{counted(lost, 'record')} of {'topic' if len(numbers) == 1 else 'topics'} {listed(numbers)} "
-        "deleted before being read",
+        f"deleted before being read by group {backlog.group}",
         hint="after unread records are deleted, auto.offset.reset decides where the group's consumers resume; "
         "'latest' also skips the unread records that still exist",
         effects=_partition_effects(behind),
@@ -251,7 +251,7 @@ def _about_to_lose(evidence: Evidence, backlog: Backlog) -> Cause | None:
         "group-losing-records",
         "warning",
         f"group {backlog.group}",
-        f"Group {backlog.group} is about to lose records",
+        f"Group {backlog.group} may lose unread records",
         f"retention ({limit}) may delete unread records of topic {topic} {when}",
         hint=f"extend the retention of topic {topic}, then {'add' if backlog.members else 'start the'} consumers",
         effects=_partition_effects([judged for judged in backlog.partitions if judged[0].topic == topic]),

@@ -40,13 +40,15 @@ _NEAR_RETENTION: Final = "retention may soon delete uncopied records of topic "
 _BEHIND: Final = "the oldest uncopied record is "
 _EVENTS: Final[Mapping[str, tuple[Kind, str]]] = {
     _NOT_RUNNING: ("mirror-stopped", "is not running"),
-    _AWAY: ("mirror-stopped", "waits for a cluster"),
+    _AWAY: ("mirror-stopped", "cannot reach a cluster"),
     _STOPPED: ("mirror-stopped", "has stopped partitions"),
     _NEAR_RETENTION: ("mirror-behind", "is near the source's retention"),
     _BEHIND: ("mirror-behind", "is behind"),
     "": ("service-problem", "has a problem"),
 }
 """The start of a finding's sentence -> the kind of its cause, and the end of the cause's title."""
+_TITLES: Final = {_NEAR_RETENTION: "may lose uncopied records"}
+"""Where the title ends differently from the cause's name, which scripts read."""
 
 
 def mirror_findings(
@@ -196,7 +198,7 @@ def mirror_causes(unexplained: Unexplained) -> Iterator[Cause]:
             kind,
             severity_of(found),
             subject,
-            f"Mirror {name} {event}",
+            f"Mirror {name} {_TITLES.get(start, event)}",
             found[0].sentence,
             hint=found[0].hint,
             effects=[finding.sentence for finding in found[1:]],

@@ -55,15 +55,18 @@ class RecordPosition(TypedDict):
 
 class Remedy(TypedDict):
     label: str
-    command: Annotated[str, "the health remedy's command line, without the options that select the cluster"]
+    command: Annotated[str, "the command line of the suggested fix, without the options that select the cluster"]
     change: Annotated[
         str | None,
-        "the cluster change that the health remedy makes, as a command name such as 'node start'; null if none",
+        "the cluster change that the suggested fix makes, as a command name such as 'node start'; null if none",
     ]
     arguments: Annotated[
-        dict[str, Any], "arguments of the health remedy's command, by name; the user must supply each null argument"
+        dict[str, Any], "arguments of the suggested fix's command, by name; the user must supply each null argument"
     ]
-    record: Annotated[RecordPosition | None, "topic, partition and offset of the record that the health remedy prints"]
+    record: Annotated[
+        RecordPosition | None,
+        "topic, partition and offset of a group's next unread record, if the suggested command shows it; else null",
+    ]
 
 
 class Cause(TypedDict):

@@ -38,13 +38,14 @@ def query_findings(cluster: Cluster, deadline: Deadline, *, is_named: bool) -> l
         queries = sorted(definitions.queries.values(), key=lambda query: query.id)
         conditions = query_conditions(cluster, queries, deadline)
     except AccessDenied as error:
-        sentence, right = f"the health check is not permitted: {error.message}", f"Read on topic {DEFINITIONS_TOPIC}"
+        sentence = f"the SQL query health check is not permitted: {error.message}"
+        right = f"Read on topic {DEFINITIONS_TOPIC}"
         finding = HealthFinding(SQL_CHECK, Severity.INFO, _DEFINITIONS, sentence, NEEDS_RIGHT + right, 0, error, right)
         return [finding] if is_named else None
     except Cancelled:
         raise
     except LogctlError as error:
-        return [_warning(_DEFINITIONS, f"the health check could not run: {error.message}", error.hint)]
+        return [_warning(_DEFINITIONS, f"the SQL query health check could not run: {error.message}", error.hint)]
     now_ms = int(time.time() * 1000)
     return [
         *(

@@ -149,11 +149,12 @@ def _check(cluster: Cluster, kind: ServiceKind, deadline: Deadline) -> list[Heal
     except (Cancelled, LocalServiceDown):
         raise
     except AccessDenied as error:
-        sentence, right = f"the health check is not permitted: {error.message}", f"a login for the {kind.title}"
+        sentence = f"the {kind.title} health check is not permitted: {error.message}"
+        right = f"a login for the {kind.title}"
         return [HealthFinding(kind.name, Severity.INFO, kind.title, sentence, NEEDS_RIGHT + right, 0, error, right)]
     except LogctlError as error:
         obstacle = error if isinstance(error, UsageError) else None
-        sentence = f"the health check could not run: {error.message}" if obstacle else error.message
+        sentence = f"the {kind.title} health check could not run: {error.message}" if obstacle else error.message
         return [HealthFinding(kind.name, Severity.WARNING, kind.title, sentence, error.hint, obstacle=obstacle)]
 
 

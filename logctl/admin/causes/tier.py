@@ -30,7 +30,7 @@ _STALLED_MS: Final = 300_000
 _BEHIND_SEGMENTS: Final = 8
 _BEHIND_BYTES: Final = 64 << 20
 _EFFECTS_SHOWN: Final = 3
-_RIGHT: Final = "DescribeConfigs on the topics"
+_RIGHT: Final = "DescribeConfigs on all topics"
 
 
 class _TierEvent(NamedTuple):
@@ -69,7 +69,7 @@ _NO_STORE: Final = _TierEvent(
 )  # fmt: skip
 _OTHER_URL: Final = _TierEvent(
     f"{URL_SETTING} differs", "tier-misconfigured", "Brokers use different remote storage",
-    "restart the brokers with the same remote storage URL: a broker cannot read segments stored at another URL",
+    "restart the brokers so that all use one remote storage URL: a broker cannot read segments stored at another URL",
 )  # fmt: skip
 _FEW_REPLICAS: Final = _TierEvent(
     "too few replicas", "tier-misconfigured", "Remote log metadata has too few replicas",

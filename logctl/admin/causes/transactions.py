@@ -56,7 +56,10 @@ def _title(transaction: BlockingTransaction) -> str:
 def _hint(transaction: BlockingTransaction) -> str:
     """The hint of the finding, without the command that the remedy has."""
     if transaction.is_hanging:
-        return "no coordinator will end the transaction; an abort discards its records in this partition"
+        return (
+            "no coordinator will end the hanging transaction; "
+            f"an abort discards its records in partition {transaction.partitions[0].name}"
+        )
     if transaction.state == "Ongoing":
         return (
             "before you terminate the open transaction, check whether its producer still runs: "

@@ -21,7 +21,7 @@ def unreachable_cause(
     """`error`: why the last read failed. `addresses`: the bootstrap addresses. `last`: the last view that was read, if
     any. Reads the data folders of this machine, and sends no request."""
     if isinstance(error, AccessDenied):
-        title = "The cluster refuses this login"
+        title = "The cluster refuses logctl's login"
         return cause("not-permitted", "critical", "cluster", title, error.message, hint=error.hint, variant="login")
     nodes = _local_nodes(addresses, last)
     suspended = [node for node in nodes if local_nodes.is_suspended(node)]

@@ -416,8 +416,8 @@ class _Run:
         is_reported = False
         while sentences := self._findings(step):
             if self._halt is None and (first or self._deadline.expired):
-                refusal = f"{NOT_STARTED}: {step.sentence}, because {'; '.join(sentences)}"
-                hint = f"run `logctl audit resume` when `logctl cluster health` checks pass: {', '.join(step.gates)}"
+                refusal = f"{NOT_STARTED} ({step.sentence}); reason: {'; '.join(sentences)}"
+                hint = f"run `logctl audit resume` once these health checks pass: {', '.join(step.gates)}"
                 self._halt = Declined(refusal, hint)
             if self._halt is not None:
                 return
@@ -593,6 +593,6 @@ def _not_seen(changes: Sequence[Change], deadline: Deadline) -> DeadlineExceeded
     names = ", ".join(str(change.resource) for change in changes[:5])
     look = SHOWN_BY.get(changes[0].resource.kind, "config list")
     return DeadlineExceeded(
-        f"the change was accepted, but its result is not visible after {deadline.timeout_s:g} s: {names}",
+        f"the change to {names} was accepted, but its result is not visible after {deadline.timeout_s:g} s",
         f"the change may still be in progress: check with `logctl {look}`, or raise --timeout",
     )

@@ -134,4 +134,4 @@ def _context(facts: Facts) -> str:
 
 
 def _where(facts: Facts) -> str:
-    return "" if facts.level == NONE else f" ({_context(facts)}, guard {facts.level})"
+    return "" if facts.level == NONE else f" ({_context(facts)} has --guard {facts.level})"

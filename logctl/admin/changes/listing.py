@@ -36,7 +36,7 @@ class ListedPlan(TypedDict):
 
 class ShownStep(TypedDict):
     step: Annotated[int, "position of the step in the plan, starting at 1"]
-    state: Annotated[str, "the step's state: not begun, begun (no result recorded), done, partly done, failed, unknown"]
+    state: Annotated[str, "plan step state: not begun, begun (no result recorded), done, partly done, failed, unknown"]
     risk: str
     sentence: str
     undo: Annotated[str | None, "how the step is undone; null if the step cannot be undone"]
@@ -53,7 +53,7 @@ class ShownChange(TypedDict):
 
 
 class ShownPlan(ListedPlan):
-    pid: Annotated[int, "id of the process that started the change"]
+    pid: Annotated[int, "id of the logctl process that started the plan, on the host where it ran"]
     error: Annotated[str, "error message; empty if the change did not fail"]
     changed_at: Annotated[str, "time of the plan's latest entry in the audit journal: ISO 8601, UTC"]
     resumed_by: Annotated[list[str], "user@host of each logctl command that resumed the plan"]
@@ -147,7 +147,7 @@ def plan_text(plan: Mapping[str, Any], table: Callable[[Sequence[Column], list[M
     target = plan["context"] or plan["bootstrap"] or "a service"
     lines = [
         f"{plan['name']}  {plan['title']}: {plan['state']}",
-        f"{plan['command'] or 'planned'} by {plan['by']} at {plan['at']} "
+        f"{plan['command'] + ' was run' if plan['command'] else 'planned'} by {plan['by']} at {plan['at']} "
         f"on {target}, cluster {plan['cluster_id'] or '(unknown)'}",
         *(f"resumed by {one}" for one in plan["resumed_by"]),
         *([f"undoes {plan['undoes']}"] if plan["undoes"] else []),

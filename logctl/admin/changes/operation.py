@@ -138,8 +138,8 @@ def refuse_other_services(plan: Plan, snapshot: Snapshot, source: str) -> None:
             if (expected := plan.service_ids.get(name, {}).get(field, present)) != present:
                 raise UsageError(
                     f"{source} was made for the service with {field} {expected}, "
-                    f"but the service at {found} has {field} {present}",
-                    f"start the {name} service that the plan was made for, at {planned}",
+                    f"but the {name} service at {found} has {field} {present}",
+                    f"start the {name} service that has {field} {expected}, at {planned}",
                 )
 
 

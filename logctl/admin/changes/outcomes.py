@@ -75,7 +75,7 @@ def _renewed(name: str, seen: Mapping[str, Any]) -> str:
 def _program(name: str, seen: Mapping[str, Any]) -> str:
     home = f" in {seen['kafka_home']}" if seen.get("kafka_home") else ""
     return (
-        f"the node on {name} now runs broker engine {seen['engine']}{home}, "
+        f"the node on {name} now runs the {seen['engine']} broker{home}, "
         f"started by the logctl executable with digest {seen['executable']}"
     )
 
@@ -88,14 +88,14 @@ _SENTENCES: Final[Mapping[str, Callable[[str, Mapping[str, Any]], str]]] = {
     "partition": _elected,
     "node": _set_aside,
     "security": lambda name, seen: (
-        f"security stage '{seen['stage']}' of the TLS and login setup is saved for the nodes in folder {name}"
+        f"the nodes of data folder {name} start with the TLS setting ssl.mode={seen['stage']} from now on"
     ),
     "token": _token,
     "token-file": lambda name, seen: f"{_token(name, seen)}; the token's client properties are in {name}",
     "process": lambda name, seen: f"node {name.partition('@')[0]} is running",
     "restart": lambda name, seen: f"node {name.partition('@')[0]} was restarted",
     "service": lambda name, seen: f"the node on {name.partition('@')[0]} was restarted",
-    "engine": lambda name, seen: f"node {name.partition('@')[0]} now runs broker engine {seen['engine']}",
+    "engine": lambda name, seen: f"node {name.partition('@')[0]} now runs the {seen['engine']} broker",
     "program": _program,
     "throttles": _throttles_removed,
     "compaction": lambda name, seen: f"triggered the compaction of topic {name}",

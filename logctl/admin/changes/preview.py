@@ -76,7 +76,8 @@ def _heading(change: Change) -> str:
 
 def step_line(step: Step) -> str:
     """The step's sentence, what it waits for and what it risks."""
-    gates = f" (once these health checks pass: {', '.join(step.gates)})" if step.gates else ""
+    checks = "check" if len(step.gates) == 1 else "checks"
+    gates = f" (once the cluster passes the health {checks} named {', '.join(step.gates)})" if step.gates else ""
     if step.risk is Risk.SAFE:
         return step.sentence + gates
     way_back = "" if step.undo is not None else ", cannot be undone"

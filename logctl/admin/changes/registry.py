@@ -171,7 +171,7 @@ def changes_of(noun: str) -> dict[str, RegisteredChange]:
     if not found:
         known = tuple(dict.fromkeys(entry.noun for entry in changes()))
         raise UsageError(
-            f"cannot plan a change: `{noun}` is not the name of a command group that changes the cluster",
+            f"cannot plan a change: there is no `logctl {noun}` command that changes the cluster",
             _near(noun, known),
         )
     return found

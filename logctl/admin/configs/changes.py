@@ -402,7 +402,7 @@ def _altered(name: str, value: Any) -> tuple[int, str | None]:
     if value == HIDDEN:
         raise UsageError(
             f"the plan does not contain the value of {name}: plans never store secrets",
-            f"repeat the command that made the plan, this time with the value of {name}",
+            f"instead of applying the plan, repeat the command that made it, with {name} among its settings",
         )
     return _SET, value
 

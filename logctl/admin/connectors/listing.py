@@ -49,7 +49,7 @@ class ListedConnector(ConnectorFacts):
 class ConnectorSetting(TypedDict):
     name: str
     value: Annotated[str, "the setting's value, with secrets replaced by '(not shown)'"]
-    task: Annotated[int | None, "with --task-settings: id of the connector task that has the setting"]
+    task: Annotated[int | None, "with --task-settings: id of the connector task whose setting this row shows"]
 
 
 class DescribedConnector(ListedConnector):

@@ -81,7 +81,8 @@ def parse_offsets(
     if not found:
         raise UsageError(
             "no connector offset was given",
-            "give the connector's offsets as TOPIC:PARTITION=OFFSET, with --partition and --offset, or with --file",
+            "give the connector's offsets in one of three ways: TOPIC:PARTITION=OFFSET arguments, --partition with "
+            "--offset, or --file",
         )
     return found
 
@@ -132,7 +133,10 @@ class ChangeOffsets(NamedTuple):
             raise OperationFailed(f"cannot {title}: the connector is {connector.instance.state}, not stopped", hint)
         if self.offsets is not None and _has_secret(after, unmistakable(connector.secrets)):
             hint = "remove all of the connector's offsets with `logctl connector reset-offsets`"
-            message = f"cannot {title}: a partition or an offset contains a secret, or the literal text {HIDDEN!r}"
+            message = (
+                f"cannot {title}: the given partition or offset JSON contains a secret, such as a password, or "
+                f"{HIDDEN!r}, which logctl prints in place of a secret"
+            )
             raise UsageError(message, hint)
         before = {partition: present.get(partition) for partition in after}
         restore = {"name": name, "offsets": before}
@@ -169,7 +173,8 @@ def _differing(wanted: Offsets, seen: Offsets) -> dict[str, str | None]:
 def store_offsets(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, State]:
     if _has_secret(arguments["offsets"]):
         raise UsageError(
-            f"an offset of connector {arguments['name']} has the literal text {HIDDEN!r} instead of a secret"
+            f"an offset to be written for connector {arguments['name']} contains {HIDDEN!r}, which logctl prints in "
+            "place of a secret"
         )
     check_offsets(api, arguments["name"], arguments["offsets"])
     return _changed(api, arguments["name"], arguments["offsets"], "set")

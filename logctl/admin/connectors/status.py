@@ -86,7 +86,8 @@ class Connector(NamedTuple):
         if not self.failures:
             return ""
         first, *others = self.failures
-        more = f" plus {len(others)} more of the connector's instances" if others else ""
+        tasks = ("task" if first.task is None else "other task") + "s" * (len(others) > 1)
+        more = f" and {len(others)} {tasks}" if others else ""
         return f"{first.label}{more} failed: {first.cause}"
 
 

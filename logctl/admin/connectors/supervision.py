@@ -70,7 +70,8 @@ class Supervision(NamedTuple):
         operation, patterns = self.selected
         assert isinstance(operation, RestartConnectors)
         schedule, trouble = RestartSchedule(self.interval_s, self.backoff_max_s), ""
-        session.front_end.note(f"checking for failed tasks every {duration_text(self.interval_s * 1000)} until Ctrl-C")
+        interval = duration_text(self.interval_s * 1000)
+        session.front_end.note(f"checking for failed connector tasks every {interval} until Ctrl-C")
         while True:
             try:
                 found = read_connectors(ConnectApi(session.cluster, session.renewed().deadline))

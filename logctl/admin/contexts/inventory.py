@@ -167,7 +167,7 @@ def check_setting(name: str, value: str) -> None:
         raise UsageError(
             f"{name} cannot be given as a setting, because it comes from `{_OWN_FIELDS[name]}` in the node's entry "
             "in the context",
-            f"set `{_OWN_FIELDS[name]}` in the node's entry under `nodes:` instead",
+            f"in contexts.yaml, remove {name} and set `{_OWN_FIELDS[name]}` in the node's entry under `nodes:`",
         )
     refuse_secret(name, value)
 

@@ -82,7 +82,8 @@ def _other_login(given: LoginProperties) -> dict[str, str]:
     if given.mechanism == "OAUTHBEARER" and given.values.latest(ENDPOINT, TOKEN_COMMAND) == ENDPOINT:
         return _oauth(given)
     raise UsageError(
-        f"Apache's Java clients cannot log in with {TOKEN_COMMAND if given.mechanism == 'OAUTHBEARER' else 'AWS IAM'}",
+        "logctl cannot configure Java clients, such as a Connect worker or Flink, to log in to Kafka with "
+        f"{TOKEN_COMMAND if given.mechanism == 'OAUTHBEARER' else 'AWS IAM'}",
         f"use a password, a client certificate, Kerberos, or {ENDPOINT}",
     )
 

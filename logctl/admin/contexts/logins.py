@@ -97,7 +97,8 @@ def _password(given: LoginProperties) -> SaslLogin:
             password = Secret(given.ask(f"password of {user}"))
         except UsageError as error:
             hint = f"set sasl.password to {WAYS}"
-            raise UsageError(f"no password was given for user {user}: {error.message}", hint) from None
+            reason = error.message.removeprefix(f"password of {user}: ")
+            raise UsageError(f"no password was given for user {user}: {reason}", hint) from None
     return Login(given.mechanism, user, password, is_token=given.options.get("tokenauth", "").lower() == "true")
 
 
@@ -161,7 +162,7 @@ def _msk_iam(given: LoginProperties) -> SaslLogin:
     if "awsRoleArn" in given.options:
         raise UsageError(
             f"{_JAAS}: awsRoleArn is not supported",
-            "set aws.profile to an AWS profile that has the role as its role_arn",
+            "set aws.profile to an AWS profile whose role_arn is the IAM role to assume",
         )
     return MskIamLogin(
         given.text("aws.profile", "awsProfileName"),

@@ -190,8 +190,8 @@ def _client(kind: ServiceKind, settings: ServiceSettings, cluster: Cluster) -> J
     hint = f"{'check' if login else 'set'} {kind.prefix}{LOGIN} (user:password) {where}"
     if settings.withheld and not login:
         hint = (
-            f"the login from {settings.withheld} was not sent, because the {kind.title} URL in use is not in the "
-            f"{kind.prefix}url of the context or file that holds the login; {hint}"
+            f"the {kind.title} login from {settings.withheld} was not sent: it applies only to the {kind.prefix}url "
+            f"set there, and another URL is in use; {hint}"
         )
     headers = basic_authorization(login.reveal()) if login else {}
     trust_hint = f"set {kind.prefix}ssl.ca.location to the certificate of the issuing CA, {where.replace(',', '')}"

@@ -93,7 +93,8 @@ def served_groups(cluster: Cluster, selection: GroupSelection, deadline: Deadlin
             if response.error_code == errors.COORDINATOR_LOAD_IN_PROGRESS and not deadline.expired:
                 loading.add(node_id)
             elif response.error_code:
-                failures[f"broker {node_id}"] = refusal(f"groups of broker {node_id}", response.error_code)
+                subject = f"cannot list the groups of broker {node_id}"
+                failures[f"broker {node_id}"] = refusal(subject, response.error_code)
             else:
                 found = (_listed(entry, node_id) for entry in response.groups)
                 groups.update((group.name, group) for group in found if selection.includes(group))
@@ -116,7 +117,7 @@ def group_names(cluster: Cluster, deadline: Deadline) -> tuple[str, ...]:
 
 def _silent(missing: Mapping[int, LogctlError]) -> dict[str, LogctlError]:
     return {
-        f"broker {node_id}": type(error)(f"groups of broker {node_id}: {error.message}", error.hint)
+        f"broker {node_id}": type(error)(f"cannot list the groups of broker {node_id}: {error.message}", error.hint)
         for node_id, error in missing.items()
     }
 

@@ -33,14 +33,21 @@ class LaggingPartition(TypedDict):
     log_end: Annotated[int | None, "the partition's end offset, including records of open transactions"]
     lag: Annotated[int | None, "number of unread records; null if the committed offset or end offset is unknown"]
     uncommitted_lag: Annotated[int | None, "a read_uncommitted consumer's lag, including records of open transactions"]
-    waits_for: Annotated[str | None, "the open transaction that holds back the last stable offset"]
+    waits_for: Annotated[
+        str | None,
+        "the open transaction that holds back the last stable offset: 'transaction TRANSACTIONAL-ID' or "
+        "'a transaction of producer ID'",
+    ]
     time_lag_ms: Annotated[int | None, "age of the oldest unread record; 0: no lag; null: not measured"]
-    commit_rate: Annotated[float | None, "records per second that the group commits, averaged over the lag samples"]
-    produce_rate: Annotated[float | None, "records per second produced to the partition, averaged over the lag samples"]
+    commit_rate: Annotated[float | None, "records per second that the group commits, over the latest measurements"]
+    produce_rate: Annotated[float | None, "records per second produced to the partition, over the latest measurements"]
     catch_up_ms: Annotated[int | None, "estimated time until the lag is zero; null: the group is not catching up"]
     never_catches_up: Annotated[bool, "whether the lag never reaches zero at the current produce and commit rates"]
     lag_rate: Annotated[float | None, "records per second by which the lag grows; negative while it shrinks"]
-    verdict: Annotated[Word | None, "assessment of the group's progress on the partition; null: unknown"]
+    verdict: Annotated[
+        Word | None,
+        "the group's progress on the partition: ok, warning, rewinding, stalled or stopped (the worst); null: unknown",
+    ]
     reason: str
     member: Annotated[str | None, "the group member that the partition is assigned to"]
     client_id: str | None
@@ -61,7 +68,10 @@ class LaggingGroup(TypedDict):
         bool, "whether any partition's lag never reaches zero at the current produce and commit rates"
     ]
     lag_rate: Annotated[float | None, "records per second by which the total lag grows; negative while it shrinks"]
-    verdict: Annotated[Word | None, "the worst assessment of the group's progress on any partition; null: unknown"]
+    verdict: Annotated[
+        Word | None,
+        "the group's progress on its worst partition: ok, warning, rewinding, stalled or stopped; null: unknown",
+    ]
     reason: str
     member_count: int
     partition_count: int
@@ -241,9 +251,10 @@ def _headline(item: Mapping[str, Any]) -> str:
         *([f"reads {rate_count_text(item['commit_rate'])}"] if item["commit_rate"] is not None else []),
         *([f"producers write {rate_count_text(item['produce_rate'])}"] if item["produce_rate"] is not None else []),
         *([f"catches up in {duration_text(item['catch_up_ms'])}"] if item["catch_up_ms"] is not None else []),
+        *(["time to catch up: never"] if item["never_catches_up"] and item["lag_rate"] is not None else []),
         *(
-            [f"time to catch up: {catch_up_text(item)}"]
-            if item["never_catches_up"] and item["lag_rate"] is not None
+            [f"lag grows by {rate_count_text(item['lag_rate'])}"]
+            if item["never_catches_up"] and (item["lag_rate"] or 0) > 0
             else []
         ),
     ]

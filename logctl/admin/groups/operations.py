@@ -74,7 +74,8 @@ def moving(group: str, state: State, offsets: Mapping[TopicPartition, int], sent
     )  # fmt: skip
     if state is not None:
         arguments = _arguments(group, kind, {at: current.get(at) for at in offsets})
-        back = Undo("group.set_offsets", f"set group {group} back to its earlier offsets", arguments, Risk.DISRUPTIVE)
+        restore = f"restore the offsets that group {group} had before they were changed"
+        back = Undo("group.set_offsets", restore, arguments, Risk.DISRUPTIVE)
     step = Step(
         "group.set_offsets", sentence, _arguments(group, kind, offsets), Risk.DISRUPTIVE, (resource,),
         None if kind == SHARE else back,
@@ -221,7 +222,7 @@ class DeleteOffsets(NamedTuple):
             {"offsets": {key(at): None for at in gone}},
         )
         undo = Undo(
-            "group.set_offsets", f"set group {self.group} back to its earlier offsets",
+            "group.set_offsets", f"restore the deleted offsets of group {self.group}",
             _arguments(self.group, kind, {at: current[at] for at in gone}), Risk.DISRUPTIVE,
         )  # fmt: skip
         step = Step(

@@ -194,16 +194,21 @@ class ResetGroups(NamedTuple):
             case ResetTo.SHIFT:
                 if at not in current:
                     sentence = f"group {name} has no committed offset in partition {key(at)} to shift from"
-                    raise OperationFailed(sentence, "use --to-earliest or --to-latest")
+                    raise OperationFailed(sentence, "use --to-earliest or --to-latest instead of --shift-by")
                 return current[at] + value
 
     def _within(self, at: TopicPartition, offset: int, doubts: list[str]) -> int:
         held = self.held[at]
         if offset < held.first:
-            doubts.append(f"partition {key(at)} begins at offset {held.first}: using {held.first} instead of {offset}")
+            doubts.append(
+                f"partition {key(at)} begins at offset {held.first}: resetting to {held.first}, not the requested "
+                f"{offset}"
+            )
             return held.first
         if offset > held.end:
-            doubts.append(f"partition {key(at)} ends at offset {held.end}: using {held.end} instead of {offset}")
+            doubts.append(
+                f"partition {key(at)} ends at offset {held.end}: resetting to {held.end}, not the requested {offset}"
+            )
             return held.end
         return offset
 

@@ -58,7 +58,7 @@ class ClusterWorker:
     def start(self, work: Callable[[Cluster, Deadline], T], timeout_s: float) -> PendingRead[T]:
         """Raises DeadlineExceeded while an earlier read is still running."""
         if self._latest is not None and self._latest.thread.is_alive():
-            raise DeadlineExceeded("the exporter's previous request to the cluster is still running")
+            raise DeadlineExceeded("the metrics exporter's previous request to the cluster is still running")
         pending = self._latest = PendingRead(lambda deadline: work(self._cluster, deadline), timeout_s)
         pending.thread.start()
         return pending

@@ -69,7 +69,10 @@ def _stopping(
             deadline.renew()
             writer.write_phase(MirrorPhase(), deadline)
             _unstopped_control(target, name, deadline)
-            hint = f"the mirror is active again: restart `logctl mirror run` if it has exited; {refused.hint}"
+            hint = (
+                "the failover was rolled back, so the mirror is active again: restart `logctl mirror run` if it has "
+                f"exited; {refused.hint}"
+            )
             raise FailoverRefused(refused.message, hint) from None
         except LogctlError as error:
             error.hint = "; ".join(filter(None, (error.hint, f"the mirror has stopped copying: {_REPEAT}")))
@@ -77,7 +80,7 @@ def _stopping(
     _wait_for_instances(target, name, deadline)
     control = _unstopped_control(target, name, deadline)
     if not control.phase.is_failed_over:
-        raise StalePlan(f"another command has made mirror {name} active again", _REPEAT)
+        raise StalePlan(f"cannot finish the failover: another command has made mirror {name} active again", _REPEAT)
     _refuse_stale(control, digest)
     write_stage(target, name, FailoverStage.STOPPED, control.phase, deadline)
     return {failover_resource(name): None}
@@ -205,7 +208,7 @@ def _complete(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     while held_back_plans(cluster, definition, deadline):
         if patience.expired:
             message = (
-                f"the target cluster still lacks topic settings or ACLs that mirror {name} deferred until failover"
+                f"the target cluster still lacks topic settings or ACLs that the failover of mirror {name} applies"
             )
             raise OperationFailed(message, _REPEAT)
         backoff.pause(patience)

@@ -100,7 +100,7 @@ def count_backlog(
 
     def check_limits() -> None:
         if limit.expired or reader.size_bytes >= max_bytes:
-            raise Cancelled("counting the uncopied records has reached its time or size limit")
+            raise Cancelled("reached the time or size limit for counting the records that the mirror has not copied")
 
     reader.on_turn = check_limits
     try:

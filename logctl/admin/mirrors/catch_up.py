@@ -81,7 +81,8 @@ class CatchUp:
                 least_lag = state.lag
                 patience.renew()
             if state.pending and patience.expired:
-                raise self.refusal(f"{state.pending}, and the mirror's lag did not fall {patience.limit}", state.hint)
+                waited = f"stopped waiting because the mirror's lag did not decrease {patience.limit}"
+                raise self.refusal(f"{state.pending}; {waited}", state.hint)
             yield Progressed("partition", state.current_partitions, state.partitions)
             deadline.pause(_POLL_S if state.pending else min(_POLL_S, quiet.left_s))
             if deadline.cancelled:

@@ -60,8 +60,8 @@ def _consequence(cluster: Cluster, name: str, deadline: Deadline) -> str:
         return error.message
     if stage is FailoverStage.COMPLETE:
         return (
-            f"once mirror {name} is deleted, a mirror back to the source cannot start where {name} ended, and later "
-            f"mirrors cannot translate the offsets of a group that is still reading records copied by {name}"
+            f"once mirror {name} is deleted, a failback mirror cannot continue from the point of the failover, and no "
+            f"mirror can translate the offsets of groups that still read records copied by {name}"
         )
     return (
         f"mirror {name} has not {'failed over' if stage is FailoverStage.ACTIVE else 'completed its failover'}: "

@@ -61,7 +61,7 @@ class DryRunSchemas(TypedDict):
 
 class DryRunFacts(TypedDict):
     mirror: str
-    reverses: Annotated[str | None, "the failed-over mirror whose topics this mirror would copy back"]
+    reverses: Annotated[str | None, "for a failback: the failed-over mirror that copied in the opposite direction"]
     groups: Annotated[list[str], "the groups with committed offsets in the selected topics"]
     active_groups: Annotated[
         list[str], "groups whose offsets would not be copied: they have members on the target cluster"
@@ -259,7 +259,8 @@ def dry_run_lines(view: View) -> Iterator[str]:
         if acls["other_resources"]:
             yield f"not copied: {counted(acls['other_resources'], 'ACL')} on resources other than topics and groups"
     if schemas := facts["schemas"]:
-        yield f"schemas: {counted(schemas['subjects'], 'subject')}; to add: {listed(schemas['add'], _SHOWN) or 'none'}"
+        missing = listed(schemas["add"], _SHOWN) or "none"
+        yield f"schemas: {counted(schemas['subjects'], 'subject')}; versions to add to the target registry: {missing}"
     if facts["reverses"]:
         yield f"this mirror copies back the topics of mirror {facts['reverses']}, starting where that mirror ended"
     yield _total([row for row in rows if row["action"] not in ("skip", "stop")], facts["mirror"])

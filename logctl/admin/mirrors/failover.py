@@ -60,7 +60,7 @@ class FailOverMirror(NamedTuple):
         name, phase, stage = mirror.name, mirror.control.phase, failover_stage(mirror.control)
         title = f"fail over mirror {name}"
         if stage is FailoverStage.COMPLETE:
-            note = f"mirror {name} failed over at {time_text(phase.failed_over_ms)}"
+            note = f"mirror {name} already failed over to the target cluster at {time_text(phase.failed_over_ms)}"
             return PlannedMirrorChange(Plan(title, notes=(note,)))
         is_source_lost = self.is_source_lost or phase.is_source_lost
         arguments = {"mirror": name, "source": self.source, "source_lost": is_source_lost}
@@ -147,7 +147,7 @@ def _loss_warnings(session: Session, mirror: FoundMirror) -> list[str]:
     warnings = reported_losses(session, mirror)
     running = running_statuses(mirror.control)
     if running and not any(status.away for status in running):
-        warnings.append("the mirror still reaches the source cluster; a failover without --source-lost loses nothing")
+        warnings.append("the mirror still reaches the source cluster; leave out --source-lost to lose no records")
     return warnings
 
 

@@ -138,7 +138,7 @@ class GroupLoss(NamedTuple):
             parts.append("the number of lost records is unknown")
         elif self.not_copied:
             lost = counted(self.not_copied, "record")
-            parts.append(f"up to {lost} will be lost with the source cluster, {self.never_read:,} of them unconsumed")
+            parts.append(f"up to {lost} will be lost in the failover, {self.never_read:,} of them unconsumed")
         else:
             parts.append("no record is known to be lost")
         return "; ".join(parts)

@@ -16,8 +16,9 @@ class ListedMirror(TypedDict):
     source_cluster_id: str | None
     state: Annotated[
         str,
-        "the mirror's state: running, waiting (a cluster is unreachable), unassigned (no instance runs), failed-over, "
-        "undefined (the first start is incomplete) or unreadable (the state topics cannot be read)",
+        "the mirror's state: running, waiting (a cluster is unreachable), unassigned (no `mirror run` process runs), "
+        "failed-over, undefined (the first start is incomplete) or unreadable (the topics that hold the mirror's "
+        "state cannot be read)",
     ]
     instances: int | None
     topics: int | None
@@ -49,8 +50,8 @@ class ListedMirrorTopic(TypedDict):
     ]
     state: Annotated[
         str,
-        "the mirroring state of the topic or partition: current, behind, stopped, waiting, unassigned (no instance "
-        "of the mirror runs), failed-over or unknown",
+        "the mirroring state of the topic or partition: current (caught up), behind, stopped, waiting (a cluster is "
+        "unreachable), unassigned (no instance of the mirror runs), failed-over or unknown",
     ]
     source_offset: Annotated[int | None, "the next source offset to copy; null in the row of a whole topic"]
     source_end: Annotated[int | None, "the source partition's end offset; null in the row of a whole topic"]
@@ -67,7 +68,7 @@ class ListedMirrorTopic(TypedDict):
     behind_ms: Annotated[int | None, "age of the oldest source record not yet copied to the target cluster"]
     age_ms: Annotated[int | None, "time since the source's end offsets were read to compute the lag; 0: just now"]
     skipped: Annotated[int, "number of source offsets that `mirror resume` skipped without copying"]
-    cause: Annotated[str | None, "why copying a partition has stopped, as a code such as records_expired"]
+    cause: Annotated[str | None, "why the mirror has stopped copying a partition, as a code such as records_expired"]
     problem: str | None
     advice: Annotated[str | None, "what to do about a partition that the mirror has stopped copying"]
 
@@ -79,7 +80,7 @@ class ListedMirrorGroup(TypedDict):
     target_topic: str
     partition: int
     source_offset: Annotated[int, "the group's committed offset on the source cluster"]
-    read_ms: Annotated[int | None, "when the group's committed offset was read from the source cluster"]
+    read_ms: Annotated[int | None, "when the group's committed offset was read from the source cluster, in epoch ms"]
     translated_offset: Annotated[
         int | None, "the target offset that corresponds to the group's offset on the source cluster"
     ]

@@ -86,9 +86,8 @@ class ResumeMirror(NamedTuple):
                 else:
                     stops[partition] = stop
             if not found:
-                notes.append(
-                    f"the mirror has not stopped copying any {'named ' if numbers else ''}partition of topic {topic}"
-                )
+                named = "named " if numbers else ""
+                notes.append(f"nothing to resume: no {named}partition of topic {topic} is stopped in the mirror")
         return stops, tuple(notes)
 
 
@@ -114,7 +113,9 @@ def _described(partition: TopicPartition, stop: PartitionStop, position: CopyPos
     assert stop.resumed is not None
     is_unread = stop.cause is StopCause.FOREIGN_RECORDS and position is None and not stop.resumed.source_offset
     is_anew = stop.cause is StopCause.TARGET_RECREATED or is_unread
-    start = "starts from the beginning" if is_anew else f"continues at source offset {stop.resumed.source_offset}"
+    start = f"continues at source offset {stop.resumed.source_offset}"
+    if is_anew:
+        start = "starts from the beginning of the source partition"
     effects = [f"mirroring of partition {partition_label(partition)} {start}"]
     if (skipped := stop.resumed.skipped - (position.skipped if position else 0)) > 0:
         effects.append(f"{counted(skipped, 'source offset')} will be skipped and never copied")
@@ -132,12 +133,15 @@ def _new_settings(control: MirrorControl, stops: Mapping[TopicPartition, Partiti
     stored, lines = stored_topics(control), []
     for topic, topic_id in new_ids.items():
         recreated = stored[topic].recreated if topic in stored else None
-        line = f"{topic}: once all partitions are resumed, the target topic gets the recreated source topic's settings"
+        line = (
+            f"{topic} was recreated on the source cluster: once mirroring of all its partitions resumes, the target "
+            "topic gets the new topic's settings"
+        )
         if recreated is None or recreated.topic_id != topic_id:
-            line += "; the mirror has not read these settings yet, and they may delete the old topic's copied records"
+            line += "; these settings are not known yet, and may delete records copied before the topic was recreated"
         elif recreated.deleting:
             settings = ", ".join(f"{name}={value}" for name, value in recreated.deleting.items())
-            line += f"; with {settings} the target will delete records copied from the old topic"
+            line += f"; with {settings} the target will delete records copied before the topic was recreated"
         lines.append(line)
     return lines
 
@@ -161,7 +165,7 @@ def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
     for partition, stop in present.items():
         resource, label = stop_resource(name, partition), partition_label(partition)
         if stop is None:
-            outcomes.sentences[resource] = f"mirror {name} is copying {label} again"
+            outcomes.sentences[resource] = f"mirror {name} has resumed copying {label}"
         elif partition not in waiting:
             outcomes[resource] = OperationFailed(f"copying {label} has stopped again: {stop.problem}", stop.advice)
         elif is_running:

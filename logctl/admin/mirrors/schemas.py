@@ -30,7 +30,7 @@ _RECHECK_S: Final = 300.0
 _DEFAULT_LEVEL: Final = "BACKWARD"
 _CONFLICT_ADVICE: Final = (
     "records with the conflicting schema ids cannot be decoded correctly on the target; use an empty schema registry "
-    "for the target, or delete the conflicting versions permanently with `logctl schema delete`"
+    "for the target, or permanently delete the target's conflicting schema versions with `logctl schema delete`"
 )
 
 
@@ -62,7 +62,7 @@ def mirror_registries(
     if shared := set(registries[0].service.urls) & set(registries[1].service.urls):
         raise UsageError(
             f"the source and target clusters have the same schema registry, {min(shared)}",
-            "a shared registry needs no copy: run the mirror without --schemas, or give each context its own registry",
+            "run the mirror without --schemas, or give the source and target clusters separate schema registries",
         )
     return registries[0], registries[1]
 
@@ -226,8 +226,8 @@ class _SchemaWriter:
             for entry in entries:
                 if (given := registry.import_version(entry)) != entry.id:
                     raise OperationFailed(
-                        f"the target registry assigned schema id {given} to version {entry.version}, instead of the "
-                        f"source's id {entry.id}"
+                        f"the target registry assigned schema id {given} to version {entry.version} of subject "
+                        f"{name}, instead of the source's id {entry.id}"
                     )
                 if entry.version in gap.subject.deleted and (name, entry.version) not in self._referenced:
                     registry.delete(name, entry.version)

@@ -89,7 +89,7 @@ class _MirrorFigures:
         logs = read_source_logs(source, session.cluster, self.mirror.definition, known, session.deadline)
         if logs.is_reversed and self.state == "failed-over":
             session.front_end.note(
-                f"the offsets and lag of mirror {self.mirror.name} date from its failover: a later mirror has "
+                f"the offsets and lag of mirror {self.mirror.name} are frozen at its failover: a later mirror has "
                 "reversed the direction of copying"
             )
             return
@@ -319,7 +319,8 @@ def mirror_status(
         hint = "use the names that the topics have on the source cluster"
         raise OperationFailed(f"no mirrored topic matches {listed(patterns)}", hint)
     view = MIRROR_STATUS.view(items, errors)
-    empty = "no topic is mirrored" if names else "no mirror copies to this cluster; name a mirror's target with --to"
+    no_mirror = "this cluster is not the target of any mirror; select another cluster with --to"
+    empty = "no topic is mirrored" if names else no_mirror
     has_failed |= any(item["stopped"] for item in items)
     return view._replace(outcome="failed" if has_failed else "ok", empty=empty)
 
@@ -342,7 +343,8 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
         notes.append(f"copying has stopped for {partitions} of topic {row['topic']}: {row['problem']}")
         notes.append(f"  hint: {row['advice']}")
     if len(stopped) > _MAX_NOTED_STOPS:
-        notes.append(f"copying has stopped in {counted(len(stopped), 'topic')}: -o wide shows each problem")
+        topics = counted(len(stopped), "topic")
+        notes.append(f"mirror {name} has stopped copying partitions of {topics}: -o wide shows each problem")
     return notes
 
 

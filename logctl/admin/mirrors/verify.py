@@ -94,7 +94,7 @@ def _held_topic(side: str, cluster: Cluster, name: str, deadline: Deadline) -> _
         hint = "run `logctl mirror status` to see the state of the mirrored topics"
         raise OperationFailed(f"topic {name} does not exist on the {side} cluster", hint)
     if found.error_code:
-        raise refusal(f"topic {name} on the {side}", found.error_code)
+        raise refusal(f"topic {name} on the {side} cluster", found.error_code)
     held = ranges(cluster, [(name, number) for number in range(len(found.partitions))], True, deadline)
     return _HeldTopic(side, cluster, name, found.topic_id, held)
 

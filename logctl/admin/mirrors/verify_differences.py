@@ -24,7 +24,7 @@ _SENTENCES: Final[dict[DifferenceKind, str]] = {
     "reordered": "the record at source offset {source} was copied out of order, to target offset {other}",
     "offset_map": "the mirror's offset translation is wrong at source offset {source} and target offset {target}",
     "key_missing": (
-        "the target topic lacks the newest record of a key (source offset {source}, target offset {target})"
+        "the target topic lacks the newest record of a key (source offset {source}, copied to target offset {target})"
     ),
     "key_extra": (
         "the target topic still has a record key that is gone from the source topic (the key's newest record was at "

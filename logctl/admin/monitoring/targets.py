@@ -38,10 +38,10 @@ def given_targets(texts: Mapping[TargetRole, Sequence[str]]) -> list[ScrapeTarge
 def _address(text: str, source: str) -> str:
     found = _ENDPOINT.fullmatch(text)
     if not found or not 0 < int(found[2]) < 65536:
-        shown = "an address with credentials" if "@" in text else repr(text)
-        raise UsageError(
-            f"{source}: {shown} is not a metrics endpoint", "write the endpoint as HOST:PORT, such as kafka1:9404"
-        )
+        problem = f"{text!r} is not a metrics endpoint"
+        if "@" in text:
+            problem = "a metrics endpoint must not contain a user name or a password"
+        raise UsageError(f"{source}: {problem}", "write the endpoint as HOST:PORT, such as kafka1:9404")
     return f"{_LOOPBACK_OF_WILDCARD.get(found[1], found[1])}:{int(found[2])}"
 
 
@@ -85,7 +85,8 @@ def _context_of(folder: Path, label: str, bootstrap: str) -> str:
             return name
     name = "NAME" if label in known else label
     raise UsageError(
-        f"no context has a login to the nodes of {folder}; the commands suggested in the alerts need such a context",
+        f"no logctl context has the Kafka login of the cluster in {folder}; the commands that the generated "
+        "Prometheus alerts suggest need such a context",
         f"run `logctl context add {name} -b {bootstrap} --command-config {shlex.quote(str(properties))}`, or name a "
         "context of the cluster with --cluster",
     )
@@ -93,7 +94,7 @@ def _context_of(folder: Path, label: str, bootstrap: str) -> str:
 
 def _cluster_label(name: str | None, folder: Path | None) -> str:
     if name is None and folder is None:
-        raise UsageError("the cluster that the given metrics endpoints belong to was not named", "add --cluster NAME")
+        raise UsageError("the given metrics endpoints need a cluster name to label their metrics", "add --cluster NAME")
     label = folder.name if name is None and folder else name or ""
     if not _CLUSTER_NAME.fullmatch(label):
         hint = "give --cluster a name of at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit"
@@ -107,7 +108,7 @@ def _distinct(targets: Sequence[ScrapeTarget]) -> list[ScrapeTarget]:
     for target in targets:
         first = by_address.setdefault(target.address.lower().replace("localhost:", "127.0.0.1:"), target)
         if first.role != target.role:
-            problem = f"endpoint {target.address} is given both as {first.role} and as {target.role}"
+            problem = f"metrics endpoint {target.address} is given with both --{first.role} and --{target.role}"
             raise UsageError(problem, "give each endpoint with only one of --node, --exporter and --service")
     return list(by_address.values())
 
@@ -136,7 +137,9 @@ def _local_targets(folder: Path) -> tuple[list[ScrapeTarget], list[str]]:
         if service.metrics_url:
             targets.append(ScrapeTarget(role, _address(service.metrics_url, f"service {service.name}"), service.name))
         else:
-            warnings.append(f"Prometheus will not scrape service {service.name}: start it with --metrics-port")
+            warnings.append(
+                f"Prometheus will not scrape the {service.name} service: start that service with --metrics-port"
+            )
     return targets, warnings
 
 

@@ -99,7 +99,8 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
         needed.update(dict.fromkeys(move.adding, move.size_bytes))
     if needed:
         sizes = listed(f"{size_text(size)} of replicas for broker {broker}" for broker, size in sorted(needed.items()))
-        yield ClosedGate("disk", f"the new replicas do not fit with {RESERVE_PERCENT}% of each disk kept free: {sizes}")
+        sentence = f"some moves do not fit with {RESERVE_PERCENT}% of each disk kept free: they add {sizes}"
+        yield ClosedGate("disk", sentence)
 
 
 def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedGate]:
@@ -115,10 +116,10 @@ def throttle_gate(waves: Sequence[Wave], limits: MoveLimits) -> Iterator[ClosedG
 def cancel_gates(moving: Sequence[HeldPartition], running: Collection[int]) -> Iterator[ClosedGate]:
     """A cancellation deletes the new replicas, which may be the better ones by now."""
     if down := [one for one in moving if any(broker not in running for broker in one.settled)]:
-        sentence = f"cancelling the reassignment returns partitions to brokers that are down: {_names(down)}"
+        sentence = f"cancelling the reassignment would return partitions to brokers that are down: {_names(down)}"
         yield ClosedGate("broker-down", sentence)
     if behind := [one for one in moving if any(broker in running for broker in one.lagging)]:
-        sentence = f"cancelling the reassignment returns partitions to out-of-sync replicas: {_names(behind)}"
+        sentence = f"cancelling the reassignment would return partitions to out-of-sync replicas: {_names(behind)}"
         yield ClosedGate("under-replicated", sentence)
 
 

@@ -63,14 +63,15 @@ class MoveGoal(NamedTuple):
         """Raises UsageError."""
         if not self.title:
             raise UsageError(
-                "no reassignment goal was named",
+                "no reassignment goal was named, such as balancing or draining brokers",
                 "add a reassignment goal, for example --balance bytes, --drain 4 or --replace 4=5",
             )
         if not 0 <= self.tolerance_percent <= 100:
             raise UsageError("--tolerance must be a percentage from 0 to 100", "write for example --tolerance 5")
         if twice := [broker for broker in self._brokers if self._brokers.count(broker) > 1]:
             raise UsageError(
-                f"broker {twice[0]} is named twice", "name each broker only once in --drain, --replace and --exclude"
+                f"broker {twice[0]} is named twice in --drain, --replace or --exclude",
+                "name each broker only once in --drain, --replace and --exclude",
             )
         for name, factor in self.factors.items():
             check_name(name)

@@ -31,7 +31,8 @@ class MoveLimits(NamedTuple):
         """Raises UsageError."""
         if any(limit is not None and limit <= 0 for limit in (self.at_once, self.per_broker)):
             raise UsageError(
-                "the number of partitions to move at a time must be 1 or more", "check --batch and --per-broker"
+                "the number of partitions to move at a time must be 1 or more",
+                "use only values of 1 or more for --batch and --per-broker",
             )
         check_gates(self.allowed)
 

@@ -56,7 +56,7 @@ class MoveBetweenLogDirs(NamedTuple):
         if bool(self.places) != bool(self.to):
             raise UsageError(
                 "the partitions to move and their target log directory (--to) must be given together",
-                "to balance the log directories by size, give neither partitions nor --to",
+                "to balance the log directories by size, leave out both the partition arguments and --to",
             )
 
     def wants(self) -> Wants:

@@ -142,7 +142,7 @@ class _SeenReplicas:
 
     def obstacle(self, rest: ReplicaMove) -> str:
         if rest.leader < 0:
-            return "the partition has no leader to copy from"
+            return "a moving partition has no leader to copy from"
         for broker in rest.adding:
             size, usable_bytes = self._replicas.get((rest.place, broker), (None, None))
             if broker not in self._cluster.brokers:

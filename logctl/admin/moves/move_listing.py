@@ -118,7 +118,7 @@ PROGRESS = Listing(
 class ListedReassignmentRun(TypedDict):
     name: Annotated[str, "the reassignment's id, as `logctl audit list` shows it"]
     at: Annotated[str, "when the reassignment was planned, in UTC"]
-    state: Annotated[str, "the reassignment's state, as `logctl audit list` shows it"]
+    state: Annotated[str, "the reassignment's state in the audit journal, such as running, done, failed or interrupted"]
     partitions: int
     title: str
 

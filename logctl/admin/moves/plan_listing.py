@@ -65,9 +65,10 @@ class ListedReassignmentPlan(TypedDict):
 def _worst_topic(plan: Mapping[str, Any], when: str) -> str:
     topic = plan[f"worst_topic_{when}"]
     if topic is None:
-        return f"{when} the moves: every topic is spread evenly over the brokers"
+        return f"{when} the reassignment: every topic is spread evenly over the brokers"
     gaps = f"{counted(topic['replica_gap'], 'replica')} and {counted(topic['leader_gap'], 'leader')}"
-    return f"{when} the moves: the least evenly spread topic is {topic['name']}; brokers differ by up to {gaps}"
+    worst = f"the least evenly spread topic is {topic['name']}, for which brokers differ by up to {gaps}"
+    return f"{when} the reassignment: {worst}"
 
 
 def _write_rates(plan: Mapping[str, Any]) -> list[str]:
@@ -75,7 +76,8 @@ def _write_rates(plan: Mapping[str, Any]) -> list[str]:
         max((broker[f"bytes_per_second_{when}"] or 0 for broker in plan["brokers"]), default=0)
         for when in ("before", "after")
     )
-    return [f"highest write rate of a broker: {rate_text(before)} -> {rate_text(after)}"] if before else []
+    rates = f"{rate_text(before)} before the reassignment, {rate_text(after)} after"
+    return [f"highest write rate of a broker: {rates}"] if before else []
 
 
 def _totals(plan: Mapping[str, Any]) -> list[str]:
@@ -86,7 +88,7 @@ def _totals(plan: Mapping[str, Any]) -> list[str]:
     work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
     if plan["duration_ms"]:
         work += f", about {duration_text(plan['duration_ms'])} at {rate_text(plan['throttle_bytes_per_second'])}"
-    copied = f"copies {size_text(plan['copied_bytes'])}{least}"
+    copied = f"the plan copies {size_text(plan['copied_bytes'])}{least}"
     spread = _worst_topic(plan, "before"), _worst_topic(plan, "after"), *_write_rates(plan)
     return [f"{plan['name']}: {counted(plan['partitions'], 'partition')} in {work}", copied, *spread, *risks]
 

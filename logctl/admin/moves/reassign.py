@@ -91,7 +91,7 @@ class FillNode(NamedTuple):
         if not wanted:
             return Plan(
                 title,
-                notes=(f"broker {self.node_id} already has its share of the replicas",),
+                notes=(f"broker {self.node_id} already has an even share of the cluster's replicas",),
                 warnings=foreign_throttle_warnings(snapshot),
                 cluster_id=snapshot.cluster_id,
             )

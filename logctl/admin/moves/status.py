@@ -154,12 +154,12 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
         progress = progress._replace(left_s=item["left_ms"] / 1000, left_range_s=span_s)
     yield f"{item['name']}: {item['state']}, {progress_text(progress)}" if progress.total else "no partition is moving"
     if item["stuck"]:
-        yield f"reason: {item['stuck']}"
+        yield f"the reassignment is stuck: {item['stuck']}"
     if item["state"] == "unfinished":
         resume = "run `logctl audit resume` if the reassignment was interrupted"
         yield f"moves not started: {listed(item['waiting'])}; {resume}"
     if item["differing"]:
-        yield f"partitions that no longer exist, or differ from the reassignment plan: {listed(item['differing'])}"
+        yield f"partitions that no longer exist, or whose replicas differ from the plan: {listed(item['differing'])}"
     if item["throttled_topics"]:
         yield f"topics still throttled: {listed(item['throttled_topics'])}; see `logctl reassign throttle show`"
 

@@ -76,7 +76,9 @@ class RemoveLeftovers(NamedTuple):
         claims = claims_in(snapshot)
         plan = joined_plans(_TITLE, [restoration(one for one in claims if one.is_left_over)], snapshot.cluster_id)
         in_use = [
-            f"reassignment {one.claim.plan_id} still needs its throttles" for one in claims if not one.is_left_over
+            f"reassignment {one.claim.plan_id} is still running, so its throttles are kept"
+            for one in claims
+            if not one.is_left_over
         ]
         notes = () if plan.steps else ("no finished reassignment in this machine's audit journal has left a throttle",)
         return plan._replace(notes=notes, warnings=(*in_use, *foreign_throttle_warnings(snapshot)))

@@ -31,7 +31,7 @@ class InfoNode(TypedDict):
 class ClusterInfo(TypedDict):
     name: Annotated[str, "the cluster's id"]
     controller: Annotated[int | None, "node id of the active controller; null while there is none"]
-    topics: Annotated[int, "number of topics, excluding internal topics"]
+    topics: Annotated[int, "number of topics in the cluster, excluding internal topics"]
     internal_topics: int
     partitions: int
     replicas: int
@@ -160,8 +160,8 @@ def _quorum_node(quorum: Quorum, one: QuorumReplica, role: str) -> QuorumNode:
 
 def _quorum_headline(item: Mapping[str, Any]) -> str:
     leader = "no leader" if item["leader"] is None else f"leader {item['leader']}"
-    text = f"cluster {item['name']}, {leader}, epoch {item['leader_epoch']}, high watermark {item['high_watermark']}"
-    return neutral(text) + "\n"
+    state = f"{leader}, epoch {item['leader_epoch']}, high watermark {item['high_watermark']}"
+    return neutral(f"metadata quorum of cluster {item['name']}: {state}") + "\n"
 
 
 class BrokerRange(TypedDict):
@@ -225,10 +225,10 @@ class CapabilityItem(TypedDict):
     offered: Literal["yes", "partly", "no"]
     purpose: Annotated[str, "what the Kafka API is used for"]
     since: Annotated[str, "the first Apache Kafka release with this Kafka API"]
-    lowest: Annotated[int | None, "lowest API version supported by all brokers that offer the Kafka API"]
+    lowest: Annotated[int | None, "lowest version of this Kafka API supported by all brokers that offer it"]
     highest: int | None
-    lacked_by: Annotated[list[int], "ids of the brokers that do not offer the Kafka API"]
-    commands: Annotated[list[str], "the logctl commands that need the Kafka API"]
+    lacked_by: Annotated[list[int], "ids of the brokers that do not offer this Kafka API"]
+    commands: Annotated[list[str], "the logctl commands that need this Kafka API"]
     sentence: str
 
 
@@ -277,7 +277,7 @@ class FeatureItem(TypedDict):
     highest: int | None
     level: Annotated[int, "the feature's finalized level; 0 if disabled"]
     release: Annotated[str | None, "name of the finalized level, such as 4.0-IV3; only for metadata.version"]
-    can_rise: Annotated[bool, "whether all brokers support a level above the finalized level"]
+    can_rise: Annotated[bool, "whether all brokers support a level of this feature above its finalized level"]
 
 
 class OfFeatures(TypedDict):

@@ -70,7 +70,7 @@ class SwitchLocalNodes(NamedTuple):
         if len(local_nodes.nodes_in(folder)) < 2:
             flag = local_nodes.data_flag(folder)
             raise UsageError(
-                "a single-node cluster must be stopped to switch its engine",
+                "a single-node cluster must be stopped to switch between logctl's own broker and Apache Kafka",
                 f"run `logctl down{flag}`, then `logctl up --engine {self.engine}{flag}`",
             )
         mode = start_options.load(folder).settings.get("ssl.mode", "require")
@@ -227,7 +227,7 @@ def or_put_back(
             if put_back(Deadline(RollingOptions.of(arguments).timeout_s or NODE_TIMEOUT_S, whole=deadline)):
                 error.hint = f"the node was started again with its previous engine and version; {error.hint}"
         except LogctlError as failure:
-            failed = f"the node did not start with its previous engine and version either ({failure.message})"
+            failed = f"rolling the node back to its previous engine and version also failed ({failure.message})"
             error.hint = f"{failed}; {error.hint}"
         deadline.renew()
         raise

@@ -119,9 +119,9 @@ PARTS: Final = (
     "coordinators", "certificates", "transactions", "settings",
 )  # fmt: skip
 RIGHTS: Final = dict.fromkeys(PARTS, "Describe on the cluster") | {
-    "min_isr": "DescribeConfigs on the topics",
+    "min_isr": "DescribeConfigs on the under-replicated topics",
     "coordinators": "Describe on the groups",
-    "transactions": "Read on the topics",
+    "transactions": "Read on the topics with open transactions",
     **dict.fromkeys(("factors", "throttles", "listeners", "settings"), "DescribeConfigs on the cluster"),
 }
 """Part -> the right that it takes."""

@@ -62,7 +62,8 @@ class JoinInfo(NamedTuple):
                 raise Declined(
                     f"this cluster runs {name} at level {level_text(name, level)}, but logctl's bundled broker "
                     + (f"supports levels {lowest} to {highest}" if highest else "does not support this feature"),
-                    "add a node that runs Apache Kafka; run `logctl cluster features` to list the feature levels",
+                    "start the new node with Apache Kafka instead of `logctl node join`; "
+                    "run `logctl cluster features` to list the feature levels that the new node must support",
                 )
 
     def refuse_fixed_voters(self) -> None:

@@ -46,7 +46,7 @@ class RestartRequest(NamedTuple):
         if any(Path(here[node_id].log_dir).parent != folder for node_id in wanted):
             raise UsageError(
                 "nodes that were started with different --data folders cannot be restarted in one command",
-                "run `logctl node restart ID... --data FOLDER` once for each data folder",
+                "run `logctl node restart ID... --data FOLDER` once for each --data folder of the nodes",
             )
         node_identity.check_running_nodes(folder, start_options.load(folder).settings)
         facts = rolling_facts(session.cluster, session.deadline)
@@ -158,7 +158,7 @@ class LocalNodeService:
         if not self.describe().is_running:
             raise OperationFailed(
                 f"node {self.node_id} exited after its restart",
-                f"see the log of node {self.node_id}, {self._log_dir}.log; no other node was stopped",
+                f"see the log of node {self.node_id}, {self._log_dir}.log; no further node was stopped",
             )
 
 

@@ -269,8 +269,10 @@ def roll_node(
             deadline.renew()
             if old is not None and _connection(cluster, rejoin.address, deadline) is old:
                 raise OperationFailed(
-                    f"broker {node_id} was not restarted: its connections stayed open while the systemd unit restarted",
-                    "check the machine's `node_id` and `service` in the context's inventory; no other node was stopped",
+                    f"broker {node_id} was not restarted: its connections stayed open while the systemd unit "
+                    "restarted, so that unit does not seem to run this broker",
+                    f"check `node_id` and `service` in the inventory entry for broker {node_id}; "
+                    "no further node was stopped",
                 )
         patience.renew()
         yield from rejoin.wait(service, patience)
@@ -328,7 +330,7 @@ class _Rejoin:
                 raise DeadlineExceeded(
                     f"node {self._node_id} is not back in sync, and made no progress for {deadline.timeout_s:g} s: "
                     f"{reason}",
-                    f"no other node was stopped; check `logctl cluster health` and the log of node {self._node_id}, "
+                    f"no further node was stopped; check `logctl cluster health` and the log of node {self._node_id}, "
                     "then continue with the other nodes: `logctl audit resume`",
                 )
 

@@ -27,7 +27,8 @@ from logctl.tier.names import METADATA_TOPIC, TOPIC_SWITCH
 _ON_MACHINES: Final = TierObstacle(
     "the node would be restarted on Apache Kafka without Aiven's tiered storage plugin, "
     "which logctl does not install on the inventory's machines",
-    f"unpack the plugin into a folder DIR on each machine, and set {PLUGIN_PATH}=DIR/* in the node's settings file",
+    "unpack Aiven's tiered storage plugin into a folder DIR on each machine, "
+    f"and set {PLUGIN_PATH}=DIR/* in the node's settings file",
 )
 
 

@@ -107,7 +107,7 @@ class AddVoter(NamedTuple):
         if found and not alive:
             raise OperationFailed(
                 f"node {self.node_id} has not caught up with the quorum leader in the last {ALIVE_MS // 1000} s",
-                "start the node, wait until it has caught up with the quorum leader, and repeat the command",
+                f"start node {self.node_id}, wait until it catches up with the quorum leader, and repeat the command",
             )
         raise OperationFailed(
             f"node {self.node_id} is not fetching the metadata log"

@@ -57,7 +57,7 @@ def _to_ms(duration: str) -> int:
 def expression(text: str, where: str = "") -> Expression:
     """Raises UsageError for a text that is no expression."""
     if len(text) > LONGEST:
-        raise UsageError(f"the expression has {len(text)} characters, but at most {LONGEST} are allowed")
+        raise UsageError(f"the playbook expression has {len(text)} characters, but at most {LONGEST} are allowed")
     try:
         names = _program(text).variables()
     except (RuntimeError, ValueError) as error:
@@ -91,7 +91,7 @@ def _syntax(said: str) -> str:
 
 def _reason(error: Exception) -> str:
     said = str(error).splitlines()[0].partition(". ")[0]
-    return f"there is no field or key {said}" if isinstance(error, KeyError) else said
+    return f"the expression reads a field or key {said} that does not exist" if isinstance(error, KeyError) else said
 
 
 # -- text with expressions in it ---------------------------------------------------------------------------------------

@@ -108,7 +108,7 @@ class PlaybookField:
 
     def one_of(self, names: Sequence[str]) -> str:
         if self.text() not in names:
-            self.refuse(f"{self.text()!r} is not one of {', '.join(names)}", _suggested([], names))
+            self.refuse(f"the value {self.text()!r} is not one of {', '.join(names)}", _suggested([], names))
         return self.text()
 
     def duration_s(self) -> float:

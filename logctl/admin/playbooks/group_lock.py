@@ -35,7 +35,7 @@ GROUP: Final = "logctl-playbooks"
 _GROUPS_TOPIC: Final = "__consumer_offsets"
 _PROTOCOL_TYPE: Final = "logctl"
 _TIMEOUT_S: Final = 20.0
-_NOT_EXCLUDED: Final = "cannot lock this cluster against concurrent playbook runs by other operators"
+_NOT_EXCLUDED: Final = "the playbook runs without the lock against concurrent playbook runs by other operators"
 _NO_GROUPS: Final = (
     f"{_NOT_EXCLUDED}, because the lock is a consumer group and {_GROUPS_TOPIC} does not exist yet; "
     f"to create that topic, run `logctl group reset {GROUP} --topic TOPIC --to-latest` with any topic"

@@ -18,7 +18,7 @@ class ListedParameter(TypedDict):
     type: str
     description: str
     required: bool
-    default: Annotated[str | None, "default value of the parameter, as text; null if there is no default"]
+    default: Annotated[str | None, "default value of the playbook parameter, as text; null if there is no default"]
 
 
 class ListedPlaybook(TypedDict):
@@ -76,7 +76,7 @@ def shown(playbook: Playbook) -> ShownPlaybook:
 
 
 class PlannedStepItem(TypedDict):
-    name: Annotated[str, "the step's number; in a loop, 3.broker=2.1 means step 3, broker 2, inner step 1"]
+    name: Annotated[str, "the playbook step's number; 3.broker=2.1 is inner step 1 of loop step 3, run for broker 2"]
     title: str
     state: Annotated[
         str, "the playbook step's state in the plan, such as 'changes', 'nothing to do', 'skipped' or 'refused'"

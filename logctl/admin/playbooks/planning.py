@@ -165,7 +165,8 @@ class PlaybookPlanner:
         behind = self._unforeseen or self._projected
         try:
             if unknown := variables.unknown_in(read):
-                reason = f"the playbook step needs variables that earlier steps have not set yet: {', '.join(unknown)}"
+                names = ", ".join(f"`{name}`" for name in unknown)
+                reason = f"the playbook step needs variables that earlier steps have not set yet: {names}"
                 yield self._later(step, key, title, variables, reason)
                 return
             title = shown(variables.filled(step.title, self._session))
@@ -261,7 +262,7 @@ class PlaybookPlanner:
         """The question is not asked now: it may read whole topics, and its result would be out of date."""
         if waits:
             self._unforeseen = key
-        return PlannedStep(key, title, CHECKED, (f"{condition}, evaluated when the playbook step is reached",))
+        return PlannedStep(key, title, CHECKED, (f"{condition}, evaluated when the playbook reaches this step",))
 
     def _change(
         self, step: PlaybookStep, act: ChangeAct, key: str, title: str, variables: PlaybookVariables

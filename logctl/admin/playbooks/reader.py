@@ -224,7 +224,8 @@ class _Reader:
         variable = _variable(fields["as"]) if "as" in fields else noun
         if variable in scope.names:
             given.refuse(
-                f"playbook variable {variable} is already defined", "give the loop variable another name with `as`"
+                f"playbook variable {variable} is already defined",
+                "set `as: NAME` on the playbook's `for_each` step to give its loop variable another name",
             )
         inside = scope.plus(variable, f"{noun}s")
         order = fields["order"].one_of(tuple(ORDERS[noun])) if "order" in fields else next(iter(ORDERS[noun]))

@@ -34,12 +34,13 @@ def _objection(act: Act) -> tuple[str, str] | None:
     if isinstance(act, CheckAct):
         return (
             "a playbook's `check` or `until` step cannot have retries",
-            "use `until` with a `deadline` to wait for a condition",
+            "to wait for a condition, use a playbook step with `until` and a `deadline`",
         )
     if isinstance(act, LoopAct):
         return "a playbook loop cannot have `retries`", "set `retries` on the playbook steps inside the loop"
     if not isinstance(act, ChangeAct | RemoteAct):
-        return "retries have no effect on an `approve` or `tell` step", "remove `retries` from the playbook step"
+        message = "retries have no effect on a playbook's `approve` or `tell` step"
+        return message, "remove `retries` from the playbook step"
     name = f"{act.noun} {act.verb}" if isinstance(act, ChangeAct) else f"service: {act.arguments.get('action')}"
     if restarts_nodes(act) or name == "service: restart":
         message = f"`{name}` cannot have retries: another attempt could stop a node that is still recovering"

@@ -359,7 +359,7 @@ class PlaybookRun:
             if not self._changed or patience.expired:
                 verb = "run" if step.on_failure == ROLLBACK else "resume"
                 raise Declined(
-                    f"the step was not started because a health check failed: {problems}",
+                    f"playbook step {key} was not started because a health check failed: {problems}",
                     f"run `logctl playbook {verb}` when `logctl cluster health` shows that the failed health check "
                     "passes",
                 )
@@ -402,8 +402,8 @@ class PlaybookRun:
     def _carry_out(self, run: ChangeRun, key: str) -> Events:
         if run.plan.risk > self._risk:
             raise StalePlan(
-                f"the cluster has changed: the step would now be {run.plan.risk.name.lower()}, a higher risk than "
-                "the plan showed, so the step was not started",
+                f"the cluster has changed: the risk of playbook step {key} is now {run.plan.risk.name.lower()}, "
+                "higher than the plan showed, so the step was not started",
                 "run `logctl playbook resume` to review and confirm the remaining steps",
             )
         if not run.plan.steps and run.origin.resumes is None:
@@ -434,7 +434,8 @@ class PlaybookRun:
             if patience.expired and (act.question is None or seen is not variables):
                 waited = f" after {act.deadline_s:g} s" if act.deadline_s else ""
                 otherwise = "" if act.otherwise is None else shown(seen.filled(act.otherwise, self._now()))
-                raise OperationFailed(otherwise or f"`{act.condition.text}` does not hold{waited}", act.condition.where)
+                unmet = f"the step's condition `{act.condition.text}` does not hold{waited}"
+                raise OperationFailed(otherwise or unmet, act.condition.where)
             yield PlaybookWaits(key, f"waiting for {act.condition.text}", patience.left_s)
             if act.question is not None:
                 patience.pause(patience.elapsed_s - started_s)  # topics are read half of the time at most

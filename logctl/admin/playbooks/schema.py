@@ -110,7 +110,7 @@ _OF_KINDS: Final[dict[str, Any]] = {
         "description": "Keep the playbook step's output off the screen and out of the audit journal.",
     },
     "service": {"enum": ["start", "stop", "restart"]},
-    "read": {**_TEXT, "description": "Path of the file to read on the step's hosts."},
+    "read": {**_TEXT, "description": "Path of the file to read on the playbook step's hosts."},
     "hosts": _texts("The playbook step's hosts, named as in the context's inventory; `localhost` is this machine."),
     "sudo": {"type": "boolean", "description": "Run the playbook step as root; asks for the sudo password if needed."},
 }

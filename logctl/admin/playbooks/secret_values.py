@@ -36,7 +36,7 @@ def evaluate(
         if not secret:
             raise
     hint = (
-        "the error is hidden because it could contain the secret; "
+        "the playbook expression's error is hidden because it could contain a secret; "
         "to see the error, test the expression with a dummy text parameter in place of the secret"
     )
     raise OperationFailed(

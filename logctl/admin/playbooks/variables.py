@@ -92,7 +92,7 @@ class PlaybookVariables:
         if lost := sorted(name for name in names if secrets_missing(self.values.get(name))):
             hint = "start a new run with `logctl playbook run`"
             raise OperationFailed(
-                f"the variable {lost[0]} was lost when the playbook run stopped: the output of a step with "
+                f"the variable `{lost[0]}` was lost when the playbook run stopped: the output of a step with "
                 "hide_output is not saved",
                 hint,
             )

@@ -78,7 +78,7 @@ class _DecimalType(TypeCodec):
     def read(self, reader: AvroReader) -> str:
         unscaled = int.from_bytes(self._base.read_bytes(reader), signed=True)
         if abs(unscaled) >= self._limit:
-            raise DataMisfit(f"the decimal has more than {self._precision} digits")
+            raise DataMisfit(f"the Avro decimal has more than {self._precision} digits, the maximum precision")
         reader.spend(0, self._scale)
         number = Decimal(f"{unscaled}E-{self._scale}")
         return f"{number:f}" if reader.exact else str(number)

@@ -38,7 +38,7 @@ class Filters(NamedTuple):
         tests = list(self._tests())
         if not tests:
             if self.inverted:
-                raise UsageError("--invert needs a record filter", "add --key, --grep, --header or --tombstones")
+                raise UsageError("--invert needs a record filter", "filter by --key, --grep, --header or --tombstones")
             return None
         if self.inverted:
             return lambda record: not all(test(record) for test in tests)

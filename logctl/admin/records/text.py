@@ -398,7 +398,8 @@ def _field(letter: str, text: str, null: bytes, forms: Forms) -> bytes | _Column
     if letter not in fields:
         known = " ".join(f"%{name}" for name in fields)
         raise UsageError(
-            f"%{letter} in the output template {text!r} is not a known placeholder", f"the placeholders are {known}"
+            f"%{letter} in the output template {text!r} is not a known placeholder",
+            f"an output template may use the placeholders {known}",
         )
     return fields[letter]
 

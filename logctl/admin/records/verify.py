@@ -244,7 +244,8 @@ class PartitionCheck:
 
     def _end_transaction(self, header: BatchHeader, commit: bool) -> None:
         if header.producer_id < 0 or not header.is_transactional:
-            self._find(header.base_offset, "control", "a transaction marker has no producer id or is not transactional")
+            what = "the batch of a transaction marker has no producer id or lacks the transactional flag"
+            self._find(header.base_offset, "control", what)
             return
         self.committed += commit
         self.aborted += not commit

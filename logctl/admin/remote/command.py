@@ -211,7 +211,7 @@ class _Conversation:
         return DeadlineExceeded(
             f"{self._host.name}: the SSH connection broke while `{self._command}` was running, "
             "and its outcome is unknown",
-            f"check on {self._host.name} whether the interrupted command took effect before you repeat it",
+            f"check on {self._host.name} whether `{self._command}` took effect before you repeat it",
         )
 
 

@@ -12,8 +12,8 @@ class MachineDifference(TypedDict):
     node: Annotated[str, "name of the machine in the inventory"]
     file: Annotated[
         str,
-        "what on the machine differs from the inventory: the node's 'settings' file, its systemd 'unit', "
-        "or a log 'directory' that still needs formatting",
+        "what on the machine differs from the inventory: 'settings' (the node's settings file), "
+        "'unit' (its systemd unit) or 'directory' (a log directory that still needs formatting)",
     ]
     path: Annotated[str, "path of the settings file, systemd unit or log directory that differs from the inventory"]
     line: Annotated[
@@ -26,10 +26,10 @@ class MachineDifference(TypedDict):
         "the setting, systemd unit entry or log directory that differs from the inventory; "
         "'engine' for the choice of logctl or Apache Kafka; '(file)' for a missing file",
     ]
-    machine: Annotated[str | None, "the setting's value on the machine, with secrets masked; null if not set there"]
+    machine: Annotated[str | None, "the setting's value on the node's machine, secrets masked; null if not set there"]
     inventory: Annotated[str | None, "the setting's value according to the inventory; null if it gives none"]
     applied: Annotated[
-        bool, "true: a future `logctl node install` would apply the inventory's value; false: the machine's would stay"
+        bool, "whether `logctl node install` would replace the setting's value on the machine with the inventory's"
     ]
 
 

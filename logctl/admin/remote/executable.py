@@ -17,7 +17,7 @@ from logctl.errors import UsageError
 from logctl.files.sizes import ARTIFACT_MAX_BYTES, read_file
 
 _LIBRARY: Final = re.compile(r"\.cpython-[^/]*\.so$")
-_HINT: Final = "build logctl's executable with packaging/executable in a source checkout, and pass --executable FILE"
+_HINT: Final = "run the script packaging/executable in logctl's source checkout, and pass --executable dist/logctl"
 
 
 class LogctlExecutable(NamedTuple):

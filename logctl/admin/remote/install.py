@@ -138,7 +138,7 @@ class InstallNodes(NamedTuple):
             raise OperationFailed(
                 f"{self.executable.path} cannot run on {host.name}: Python there needs extension modules of type "
                 f"{seen['suffix']}, but the executable was built with type {built_for}",
-                f"build the logctl executable with the platform and the Python minor version of {host.name}",
+                f"build the logctl executable for the platform and the Python minor version of machine {host.name}",
             )
         settings, unit = _settings_file(node), self._unit_file(node, seen["python"])
         after = {"executable": self.executable.digest, "service": "active"}
@@ -239,7 +239,7 @@ class InstallNodes(NamedTuple):
         for name, value in (("node.id", str(host.node_id)), ("log.dirs", ",".join(data_directories(host)))):
             if name not in node.edits and node.settings.get(name, value) != value:
                 kept = f"{host.name} keeps {name}={node.settings[name]}"
-                yield f"{kept}, though the inventory gives {value}; use --config to change the setting"
+                yield f"{kept}, though the inventory gives {value}; change it with `logctl node install --config FILE`"
         for name, value in {**host.settings, **node.stated}.items():
             if node.settings.get(name) != value:
                 yield (

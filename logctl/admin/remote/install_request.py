@@ -128,8 +128,8 @@ def _refuse_incomplete(chosen: Sequence[RemoteHost], members: Sequence[RemoteHos
 
         raise UsageError(
             f"context {context.name} has no cluster_id, which is needed to format the log directories",
-            f"for a running cluster, run `logctl context test {context.name} --remember`. For a new cluster, add to "
-            f"the context: cluster_id: {uuid_text(uuid.uuid4().bytes)}",
+            f"for a running cluster, run `logctl context test {context.name} --remember` to store its cluster id. "
+            f"For a new cluster, add to the context: cluster_id: {uuid_text(uuid.uuid4().bytes)}",
         )
 
 
@@ -201,7 +201,8 @@ class _Site:
         is_formatted = is_running or any(machine.cluster_id for _, machine in machines)
         if is_formatted and not self.security.login.exists() and (is_new or not trusted):
             raise UsageError(
-                f"the cluster is formatted already, but the password of user {ADMIN} is not in {self.security.login}",
+                f"the file {self.security.login} with the password of user {ADMIN} is missing, "
+                "and no new password can be created, because the cluster is formatted already",
                 f"copy {self.security.login} from the machine that installed the cluster; "
                 "--secure cannot secure a cluster that is already formatted",
             )
@@ -211,8 +212,8 @@ class _Site:
         missing, installed = missing_protections(settings), self._found.installed()
         if self._is_secured and not is_secured(settings):
             raise UsageError(
-                f"the cluster is secured with its own CA, but the settings of {host.name} name another keystore or "
-                "principal mapping",
+                f"the cluster is secured by `logctl node install --secure`, but the settings of {host.name} "
+                "override the keystore or the principal mapping rules that --secure sets",
                 "remove ssl.keystore.location and the principal mapping rules from the node's settings",
             )
         if self._is_secured:
@@ -391,8 +392,9 @@ class _Site:
 
     def _login_warnings(self, nodes: Sequence[PlannedNode]) -> Iterator[str]:
         if self._has_own_login() and any(node.has_admin for node in nodes):
-            own = f"context {self._session.context} already has other login settings"
-            yield f"{own}; reach the new cluster with --command-config {shlex.quote(str(self.security.login))}"
+            own = f"context {self._session.context} keeps its existing login settings"
+            login = shlex.quote(str(self.security.login))
+            yield f"{own}; to log in to the new cluster as user {ADMIN}, add --command-config {login}"
 
 
 def _lacking_in(protocol: str) -> set[str]:

@@ -232,7 +232,7 @@ def install(
     if digest_of(data) != arguments["digest"]:
         raise StalePlan(
             f"the executable {arguments['source']} has changed since the installation was planned",
-            "run `logctl node install` again to plan with the current executable",
+            "run `logctl node install` again to install the logctl executable as it is now",
         )
     return {} if dry else _install(cluster, name, data, arguments, deadline)
 
@@ -338,7 +338,8 @@ def _set_up(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any]) 
     words = [arguments["run_as"], host.home, arguments["python"], places.settings, host.service]
     if files := arguments.get("read_files"):
         pairs = [word for pair in files for word in pair]
-        run_script(nodes, host, _CHECK_READABLE, [arguments["run_as"], *pairs], "the node would fail to start")
+        failure = "a pre-check of file access found that the node would fail to start"
+        run_script(nodes, host, _CHECK_READABLE, [arguments["run_as"], *pairs], failure)
     if arguments.get("checks_settings"):
         failure = "a pre-check found that the running node would not start with the new settings"
         run_script(nodes, host, _CHECK_SETTINGS, words, failure)
@@ -385,7 +386,8 @@ def _restore(nodes: RemoteNodes, host: RemoteHost, arguments: Mapping[str, Any])
     previous = arguments["previous"]
     stop = "" if previous["service"] == "active" else "stop" if previous["unit"] else "disable --now"
     words = [host.service, stop, *_kept_files(host, previous)]
-    run_script(nodes, host, _RESTORE, words, "the node's previous files could not be restored")
+    failure = "the node's previous executable, settings file and systemd unit could not be restored"
+    run_script(nodes, host, _RESTORE, words, failure)
     if handover := arguments.get("handover"):
         _hand_over(nodes, host, handover["to"], handover["from"], handover["paths"])
 

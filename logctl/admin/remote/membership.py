@@ -71,7 +71,8 @@ class Membership(NamedTuple):
         if host.node_id in self.voters and "controller" not in roles:
             removal = f"first remove the node from the voters: `logctl cluster quorum-remove {host.node_id}`"
             raise OperationFailed(
-                f"node {host.node_id} is a quorum voter, but {host.name} would not have the role controller",
+                f"node {host.node_id} is a quorum voter, but would be installed on {host.name} "
+                "without the role controller",
                 "add `controller` to the node's roles in the inventory" + ("" if self.is_static else f", or {removal}"),
             )
         if host.node_id not in self.voters and "controller" in roles and self.is_static:
@@ -162,7 +163,8 @@ def _refuse_other_clusters(site: SiteSurvey, cluster_id: str) -> None:
         if machine.cluster_id not in (None, cluster_id):
             raise OperationFailed(
                 f"{name} has data of cluster {machine.cluster_id}, but the context has cluster_id {cluster_id}",
-                "correct cluster_id in the context, or list other log directories in the node's `directories`",
+                "correct cluster_id in the context, or list other log directories under `directories` "
+                f"in the inventory entry of {name}",
             )
 
 
@@ -206,5 +208,6 @@ def _unasked(error: LogctlError, with_records: Sequence[str], site: SiteSurvey) 
         hint = f"make machine {name} reachable over SSH, or remove its node_id from the inventory"
     else:
         reason = "a cluster may already run at the context's bootstrap address"
-    message = f"no node was installed: {reason}, and the cluster's voters cannot be read: {error.message}"
+    needed = "the installation needs the cluster's current quorum voters, which cannot be read"
+    message = f"no node was installed: {reason}, so {needed}: {error.message}"
     return OperationFailed(message, hint)

@@ -283,6 +283,11 @@ def is_open(settings: Settings, listener: NodeListener) -> bool:
 
 
 def missing_text(missing: Mapping[str, Sequence[str]]) -> str:
-    """'no TLS on PLAINTEXT, no ACLs'."""
-    parts = (f"no {kind} on {' and '.join(names)}" if names else f"no {kind}" for kind, names in missing.items())
+    """'no TLS on listener PLAINTEXT, no ACLs'."""
+    parts = (
+        f"no {kind} on {'listener' if len(names) == 1 else 'listeners'} {' and '.join(names)}"
+        if names
+        else f"no {kind}"
+        for kind, names in missing.items()
+    )
     return ", ".join(parts)

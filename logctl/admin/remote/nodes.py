@@ -57,14 +57,14 @@ _TURN_S: Final = 0.2
 _LARGEST_FILE: Final = 16 << 20
 _WRITE: Final = (
     'set -e; umask 077; if [ -L "$1" ]; then [ -n "$(find "$1" -prune -user 0 -o -prune -user "$(id -u)")" ] || '
-    '{ echo "it is a symbolic link of another user: name its target" >&2; exit 1; }; '
+    '{ echo "the path is a symbolic link that another user owns: give the link target instead" >&2; exit 1; }; '
     'target=$(readlink -f "$1"); shift; set -- "$target" "$@"; fi; '
-    '[ ! -d "$1" ] || { echo "it is a folder" >&2; exit 1; }; new="$1.logctl-new"; '
+    '[ ! -d "$1" ] || { echo "the path is a folder" >&2; exit 1; }; new="$1.logctl-new"; '
     'trap "" PIPE; trap "exit 1" HUP INT TERM; trap \'rm -f "$new"\' EXIT; rm -f "$new"; set -C; cat >"$new"; '
     'mode=$5 owner=; if [ -e "$1" ]; then '
     'old=$(stat -L -c "%a %u:%g" "$1" 2>/dev/null || stat -L -f "%Lp %u:%g" "$1"); mode=${old% *} owner=${old#* }; fi; '
     'owner=${4:-$owner}; [ -z "$owner" ] || chown -- "$owner" "$new" || '
-    '{ echo "the file cannot be given to $owner: the user must exist, and sudo may be needed" >&2; exit 1; }; '
+    '{ echo "cannot make $owner the owner of the file: the user must exist, and sudo may be needed" >&2; exit 1; }; '
     '[ -n "$2" ] || cp --attributes-only --preserve=mode,xattr "$1" "$new" 2>/dev/null || true; '
     '[ "$(wc -c <"$new")" -eq "$3" ] || { echo "the file arrived incomplete" >&2; exit 1; }; '
     'chmod "${2:-$mode}" "$new"; mv -f "$new" "$1"'

@@ -95,7 +95,7 @@ class NodeProgram(NamedTuple):
 
     def __str__(self) -> str:
         home = f" in {self.flags.kafka_home}" if self.flags.kafka_home else ""
-        return f"{ENGINE_NAMES[self.flags.engine]}{home} and the executable with digest {self.executable}"
+        return f"{ENGINE_NAMES[self.flags.engine]}{home}, run by the logctl executable with digest {self.executable}"
 
 
 class Installation(NamedTuple):
@@ -112,7 +112,8 @@ def _unit_of(nodes: RemoteNodes, host: RemoteHost) -> str:
     if "ExecStart" not in unit_entries(text):
         raise OperationFailed(
             f"{host.name} has no systemd unit {path} that was written by `logctl node install`",
-            "for nodes not installed by `logctl node install`, use `logctl node restart --rolling --before COMMAND`",
+            "for nodes not installed by `logctl node install`, use `logctl node restart --rolling --before COMMAND` "
+            "with a COMMAND that installs the new software",
         )
     return text
 
@@ -157,7 +158,7 @@ class ProgramChoice(NamedTuple):
                 raise OperationFailed(
                     f"{self.executable.path} cannot run on {host.name}: Python there needs extension modules of type "
                     f"{installed.suffix}, but the executable was built with type {self.executable.suffix}",
-                    f"build the logctl executable with the platform and the Python minor version of {host.name}",
+                    f"build the logctl executable for the platform and the Python minor version of machine {host.name}",
                 )
         if self.engine not in (None, flags.engine):
             flags = EngineFlags("apache", None, True) if self.engine == "apache" else EngineFlags()
@@ -224,8 +225,8 @@ class ReplacePrograms(NamedTuple):
     def _inventory_warnings(self, engine: str) -> list[str]:
         names = ", ".join(host.name for host in self.nodes.hosts if host.engine != engine)
         warning = (
-            f"after the switch, set `engine: {engine}` for {names} in the inventory, and set `service` to the name of "
-            "the node's current systemd unit"
+            f"after the switch to {ENGINE_NAMES[engine]}, set `engine: {engine}` for {names} in the context's "
+            "inventory, and set `service` to the name of the node's current systemd unit"
         )
         return [warning] if names else []
 
@@ -324,7 +325,7 @@ def replace_program(
         raise UsageError(f"the new executable {source} cannot be read: {error.strerror}", hint) from None
     if data is not None and digest_of(data) != wanted.executable:
         message = f"the new executable {source} has changed since the upgrade was planned"
-        raise StalePlan(message, "run `logctl node upgrade` again to plan the upgrade with the changed executable")
+        raise StalePlan(message, f"run `logctl node upgrade` again to upgrade to {source} as it is now")
     return {} if dry else _replacing(cluster, wanted, data, arguments, deadline)
 
 

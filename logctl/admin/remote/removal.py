@@ -52,7 +52,7 @@ class _Members(NamedTuple):
                 f"run `logctl node decommission {node_id} --drain` first",
             )
         if isinstance(self.quorum, LogctlError):
-            hint = "start a majority of the metadata quorum's voters, or stop all nodes before you remove any"
+            hint = "either start a majority of the metadata quorum's voters, or stop all nodes; then repeat the removal"
             raise Declined(f"{refused}: the list of quorum voters cannot be read: {self.quorum.message}", hint)
 
 
@@ -85,7 +85,10 @@ def checked_removal(plan: Plan, cluster: Cluster, deadline: Deadline) -> Plan:
         members = None
     is_shrinking = members is not None and bool(members.running - ids)
     if members is None:
-        unchecked = f"the cluster did not answer, so {', '.join(names)} may still have replicas or quorum votes"
+        unchecked = (
+            f"the cluster did not answer, so the nodes to remove ({', '.join(names)}) may still have replicas or "
+            "be quorum voters"
+        )
         plan = plan._replace(warnings=(*plan.warnings, unchecked))
     elif is_shrinking:
         unvoted = {step.arguments["node"] for step in plan.steps if step.action == "vote.remove"}

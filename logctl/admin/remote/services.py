@@ -73,12 +73,12 @@ class RemoteService:
 
     def check_alive(self) -> None:
         if service_run(self.nodes, self.host) != self._run:
-            raise self._failure("has ended")
+            raise self._failure("exited unexpectedly")
 
     def _failure(self, problem: str) -> OperationFailed:
         return OperationFailed(
             f"{self.host.name}: systemd unit {self.host.service} {problem} after its restart",
-            f"no other node was stopped; read the node's log with `logctl node logs {self.host.name}`",
+            f"no further node was stopped; read the node's log with `logctl node logs {self.host.name}`",
         )
 
 

@@ -40,7 +40,7 @@ def _settings(
     config = registry.config(subject)
     level = config.pop("compatibilityLevel", None)
     for setting in filter(config.get, config):
-        unexported.setdefault(setting, []).append("the registry" if subject is None else subject)
+        unexported.setdefault(setting, []).append("the registry" if subject is None else f"subject {subject}")
     return {COMPATIBILITY: level, MODE: registry.mode(subject)}
 
 

@@ -132,14 +132,14 @@ def refuse_conflicts(gaps: Iterable[SubjectGap], own: frozenset[VersionKey] = fr
     for gap in gaps:
         live = [version for version in gap.undeleted if (gap.subject.name, version) not in own]
         conflicts += gap.conflicts
-        conflicts += [f"{gap.subject.name}:{v} is soft-deleted in the export, but not in the registry" for v in live]
+        conflicts += [f"{gap.subject.name}:{v} is soft-deleted in the export, but active in the registry" for v in live]
     if conflicts:
         shown = listed(["; ".join(conflicts[:_SHOWN]), *conflicts[_SHOWN:]], 1)
         hint = (
             "either import into an empty schema registry, or resolve the schema conflicts, "
             "or export only the subjects without conflicts"
         )
-        raise OperationFailed(f"the import has {counted(len(conflicts), 'conflict')}: {shown}", hint)
+        raise OperationFailed(f"the schema import has {counted(len(conflicts), 'conflict')}: {shown}", hint)
 
 
 def import_order(missing: Sequence[RegisteredVersion]) -> list[RegisteredVersion]:

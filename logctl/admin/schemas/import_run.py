@@ -183,7 +183,7 @@ class _Import:
                 return {self._resource: error}
         except LogctlError:
             pass
-        partial = PartialFailure(f"the import stopped: {error.message}", [], error.hint)
+        partial = PartialFailure(f"the schema import stopped: {error.message}", [], error.hint)
         return {Resource(SUBJECT, subject): None, self._resource: partial}
 
 

@@ -38,7 +38,7 @@ class ListedSchema(TypedDict):
 
 
 class ListedDiffLine(TypedDict):
-    name: Annotated[str, "a line of the unified diff of the two schemas"]
+    name: Annotated[str, "the text of one line of the unified diff that `logctl schema diff` prints"]
 
 
 class ListedIncompatibility(TypedDict):
@@ -66,7 +66,9 @@ class ListedRegistrySettings(TypedDict):
     subject: Annotated[str | None, "the subject that the settings apply to; null for the whole registry"]
     compatibility: Annotated[str | None, "the schema compatibility level in force, such as BACKWARD"]
     mode: Annotated[str | None, "the mode in force, such as READWRITE; null if the schema registry has no modes"]
-    own: Annotated[list[str], "the settings (compatibility, mode) that are set explicitly, not inherited"]
+    own: Annotated[
+        list[str], "which of compatibility and mode are set on the subject (or registry) itself, not inherited"
+    ]
 
 
 class ListedExport(TypedDict):

@@ -141,7 +141,7 @@ def _verdict_state(registry: SchemaRegistryClient, name: str) -> dict[str, Any]:
     else:
         diff = diff_lines(latest.source._replace(extras={}), source, f"{subject}:{latest.version}", origin)
     if len(diff) > _DIFF_LINES_MAX:
-        diff[_DIFF_LINES_MAX:] = [f"... and {len(diff) - _DIFF_LINES_MAX:,} more lines: see `logctl schema diff`"]
+        diff[_DIFF_LINES_MAX:] = [f"... and {len(diff) - _DIFF_LINES_MAX:,} more diff lines: see `logctl schema diff`"]
     return state | {"references": source.body()["references"], "diff": diff}
 
 
@@ -181,7 +181,8 @@ def _register(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
         message = f"subject {subject} has changed since the plan was made: {now}"
         raise StalePlan(message, "repeat the command")
     registry.register(subject, source, normalize=normalize)
-    entry = until_visible(deadline, lambda: registry.lookup(subject, source, normalize=normalize), "the new version")
+    change = f"the new version of subject {subject}"
+    entry = until_visible(deadline, lambda: registry.lookup(subject, source, normalize=normalize), change)
     return verified(registry, subject, f"registered version {entry.version} of subject {subject}, id {entry.id}")
 
 

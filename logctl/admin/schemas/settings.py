@@ -78,7 +78,10 @@ def import_mode(registry: SchemaRegistryClient, subject: str, afterwards: str | 
             SchemaRegistryClient(registry.service, Deadline(_RESTORE_TIMEOUT_S)).set_mode(subject, afterwards)
         except LogctlError:
             if isinstance(failure, LogctlError):
-                failure.hint = f"subject {subject} may remain in mode IMPORT until the change is resumed or undone"
+                failure.hint = (
+                    f"subject {subject} may remain in mode IMPORT until you finish the failed change with "
+                    "`logctl audit resume`, or revert it with `logctl audit undo`"
+                )
         raise
     registry.set_mode(subject, afterwards, force=True)
 
@@ -97,7 +100,7 @@ class SetRegistrySetting(NamedTuple):
         if self.value is not None and self.value not in allowed:
             raise UsageError(f"{self.setting}: {self.value!r} is not one of {', '.join(allowed)}")
         if self.subjects is None and self.value is None:
-            hint = f"give one of {', '.join(allowed)}"
+            hint = f"set the global {self.setting} to one of {', '.join(allowed)}"
             raise UsageError(f"the global {self.setting} cannot be reset to a default", hint)
         if self.subjects is not None and self.value == "READONLY_OVERRIDE":
             raise UsageError(

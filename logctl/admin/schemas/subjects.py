@@ -93,7 +93,8 @@ def existing_version(registry: SchemaRegistryClient, subject: str, version: int)
         return found
     if states := version_states(registry, subject):
         what = f"no version {version}" if version > 0 else "only soft-deleted versions"
-        raise OperationFailed(f"subject {subject} has {what}", f"its versions are {listed(states, 20)}")
+        hint = f"the versions of subject {subject} are {listed(states, 20)}"
+        raise OperationFailed(f"subject {subject} has {what}", hint)
     raise unknown_subject(registry, subject)
 
 

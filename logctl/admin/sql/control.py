@@ -108,7 +108,7 @@ class PauseQueries(NamedTuple):
         if self.is_paused and (of_flink := [query.id for query in queries if query.engine == "flink"]):
             raise UsageError(
                 f"Flink cannot pause a query, and these queries run on Flink: {listed(of_flink)}",
-                "pause only queries that do not run on Flink"
+                "repeat the command without the queries that run on Flink"
             )
         due = [query for query in queries if query.is_paused != self.is_paused]
         state = "already paused" if self.is_paused else "not paused"
@@ -219,8 +219,8 @@ def _consequence(query: QueryDefinition, start: QueryStart) -> str:
         return f"the query computes its results again from the records still in its input topics; {sink} {effect}"
     skipped = "skips the records that it has not read yet, and " if start == "latest" else ""
     return (
-        f"the query {skipped}starts without state: aggregates and stream joins leave out all earlier records, "
-        f"and new results follow the old results in {sink}"
+        f"the restarted query {skipped}starts without state: aggregates and stream joins leave out all earlier "
+        f"records, and new results are written after the old results in {sink}"
     )
 
 

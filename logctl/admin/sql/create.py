@@ -187,7 +187,7 @@ class _DefinitionDraft:
             )
         self._notes.append(f"{label(existing)} already exists")
         if not is_same:
-            self._warnings.append(f"{label(existing)} is not changed, although this statement defines it differently")
+            self._warnings.append(f"{label(existing)} keeps its definition; this statement defines it differently")
         elif (shape := self._shape(existing.topic)) is None:
             self._warnings.append(f"the topic {existing.topic} of {label(existing)} does not exist")
         elif difference := _difference(existing.topic, shape, statement.properties):
@@ -227,7 +227,8 @@ class _DefinitionDraft:
         if query.engine != options.engine:
             problem = f"query {query.id} already runs this statement on the engine {query.engine}, not {options.engine}"
             removal = "terminate the query" if is_insert else f"DROP {label(plan.sink)}"
-            self._object(problem, f"use --engine {query.engine}; to change the engine, {removal} first", is_tolerant)
+            hint = f"to keep the query, use --engine {query.engine}; to run it on {options.engine}, {removal} first"
+            self._object(problem, hint, is_tolerant)
         elif query not in (*self._queries, *self._unsubmitted):
             is_unsubmitted = query.engine == "flink" and query.flink_job_id is None
             if is_unsubmitted and not observe_jobs(self._session.cluster, (query.id,), self._session.deadline).states:
@@ -341,7 +342,7 @@ class _DefinitionDraft:
         session = self._session
         partitions = [(topic.name, partition.number) for partition in topic.partitions]
         if any(end > first for first, end in ranges(session.cluster, partitions, False, session.deadline).values()):
-            self._warnings.append(f"topic {topic.name} holds records already; they become part of {label(sink)}")
+            self._warnings.append(f"topic {topic.name} already holds records, which will become part of {label(sink)}")
         if sink.kind == "TABLE" and self._settings_of(topic.name).get("cleanup.policy") != "compact":
             self._warnings.append(
                 f"topic {topic.name} does not set cleanup.policy=compact, so retention may delete rows of {label(sink)}"
@@ -367,7 +368,7 @@ def _with_flink_partitions(plan: QueryPlan, properties: WithProperties) -> WithP
     required = required_partitions(plan)
     if required is not None and properties.partitions not in (None, required):
         raise UsageError(
-            f"on Flink, the result topic of this query must have {counted(required, 'partition')}",
+            f"on Flink, the topic of {label(plan.sink)} must have exactly {counted(required, 'partition')}",
             "leave out PARTITIONS",
         )
     return replace(properties, partitions=required or properties.partitions)

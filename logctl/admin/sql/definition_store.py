@@ -88,7 +88,7 @@ def update_definitions(
             pause_s = min(_LONGEST_PAUSE_S, pause_s * 2)
             if deadline.expired:
                 message = f"the change to a stream, table or query was not stored {deadline.limit}: {error.message}"
-                hint = "another command may be changing streams, tables or queries: repeat the command"
+                hint = "another command may be changing streams, tables or queries at the same time: try again"
                 raise OperationFailed(message, hint) from error
 
 

@@ -28,7 +28,7 @@ _POLL_S: Final = 0.1
 _TOPIC_CHECK_S: Final = 2.0
 _JOB_NAME: Final = "logctl sql"
 _FROM_THE_END: Final = "waiting for new records; SET 'auto.offset.reset' = 'earliest' also reads the existing records"
-_WHOLE_TABLE: Final = "Flink reads a table from its beginning, so the query shows the existing rows first"
+_WHOLE_TABLE: Final = "Flink reads a table's topic from its beginning, so the query shows the existing rows first"
 _UNCOUNTED: Final = (
     "Flink does not count unreadable records: it skips invalid JSON, reads a value that does not fit the column's type "
     "as NULL, and cuts off the fraction in an integer column"
@@ -129,7 +129,10 @@ class _FlinkRun:
             self._warn("Flink is still starting the statement's job; waiting until the job can be cancelled")
             self._operation.await_start(Deadline(self._timeout_s))
         if self._operation.is_pending:
-            self._warn(f"the Flink job `{_JOB_NAME}` may still start; cancel it at Flink's JobManager")
+            self._warn(
+                f"the statement has ended, but its Flink job (named '{_JOB_NAME}') may still start; "
+                "cancel the job at Flink's JobManager"
+            )
 
     def _warn(self, sentence: str) -> None:
         with suppress(OSError):  # after SIGHUP the terminal is gone

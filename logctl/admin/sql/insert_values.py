@@ -106,7 +106,7 @@ def _insert(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline, 
         kind = DeadlineExceeded if tally.unknown else OperationFailed
         failures = (re.sub(r"^(\d+ records of )?line", r"\1row", failure) for failure in tally.failures)
         message = f"{tally.acknowledged} of {counted(len(records), 'row')} were written: {'; '.join(failures)}"
-        hint = f"read topic {relation.topic} before you repeat the statement, to avoid duplicate rows"
+        hint = f"check which rows are in topic {relation.topic}, and insert only the missing rows to avoid duplicates"
         raise kind(message, hint if len(records) > 1 else "")
     outcomes = ExplainedOutcomes([resource])
     outcomes.seen[resource] = {"rows": len(records)}

@@ -50,7 +50,7 @@ _FAILED_EXPRESSION: Final = "an expression is NULL after an overflow, a bad cast
 
 def _affected(count: int, noun: str) -> str:
     """A failed row stays in the result."""
-    return counted(count, noun) + (" still processed" if noun == _FAILED_ROW else " left out")
+    return counted(count, noun) + (" processed anyway" if noun == _FAILED_ROW else " left out")
 
 
 def push_query(
@@ -197,7 +197,7 @@ class _PushRun:
         }
         for noun, (count, reason) in reasons.items():
             if count and self._options.strict and noun != "late record":
-                effect = "" if noun == _FAILED_ROW else " would be left out"
+                effect = "" if noun == _FAILED_ROW else " would be left out of the query's result"
                 raise OperationFailed(f"{counted(count, noun)}{effect}: {reason}", "leave out --strict")
             if count and not self._left_out[noun]:
                 self.notices.append(f"{_affected(count, noun)}: {reason}")

@@ -106,7 +106,7 @@ def _json_encoder(registered: RegisteredCodec) -> Callable[..., bytes]:
 
 def _not_null(value: Any) -> Any:
     if value is None:
-        raise ValueError("a column that is the record's whole key or whole value is NULL, which its schema forbids")
+        raise ValueError("the registered schema forbids NULL in the column that is the record's whole key or value")
     return value
 
 

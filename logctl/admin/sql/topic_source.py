@@ -156,7 +156,7 @@ class TopicSource:
         notices += self._registry_advice()
         if self._keyless.count:
             keyless = "1 record" if self._keyless.count == 1 else f"{self._keyless.count:,} records"
-            notices.append(f"topic {self._topic}: latest() left out {keyless} without a key")
+            notices.append(f"topic {self._topic}: the SQL function latest() left out {keyless} without a key")
         if self._has_repeated_headers:
             remark = "column _headers has only the last value of a repeated header; _header_list has all values"
             notices.append(f"topic {self._topic}: {remark}")

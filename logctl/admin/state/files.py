@@ -240,9 +240,10 @@ def _refuse_conflicts(declared: Declared) -> None:
         for other in declared.claimants(item.kind, thing):
             if other != item.owner:
                 raise UsageError(
-                    f"{item.where}: {item} is claimed by two owners: {item.owner}, and {other} whose scope covers it",
-                    f"narrow `scope.{item.kind}` of owner {other}, "
-                    f"or move the declaration of {item} to a file of that owner",
+                    f"{item.where}: {item} is claimed by two owners: it is declared under `owner: {item.owner}`, "
+                    f"but matches `scope.{item.kind}` of `owner: {other}`",
+                    f"narrow `scope.{item.kind}` in the state file with `owner: {other}`, "
+                    f"or move the declaration of {item} to that file",
                 )
 
 
@@ -261,7 +262,7 @@ def _rule_pattern(value: Value) -> RulePattern:
         return RulePattern(value.text())
     fields = value.fields(RulePattern._fields)
     if not fields:
-        raise value.wrong("the ACL pattern is empty", "write '*' as the ACL pattern to match every ACL")
+        raise value.wrong("the ACL pattern is empty", "write '*' in `scope.acls` to match every ACL")
     return RulePattern(**{name: one.text() for name, one in fields.items()})
 
 

@@ -130,14 +130,14 @@ class ApplyState(NamedTuple):
         undeclared = [] if self.delete else [sentence for part in parts for sentence in part.undeclared]
         steps = tuple(_about(step, plan) for plan in plans for step in plan.steps)
         return Plan(
-            f"apply the state files whose owner is {' or '.join(owner.name for owner in self.declared.owners)}",
+            f"apply the state files with {' or '.join(f'`owner: {owner.name}`' for owner in self.declared.owners)}",
             _one_for_each(change for plan in plans for change in plan.changes),
             steps,
             () if steps else ("the cluster already matches the declared state",),
             (
                 *(warning for part in parts for warning in part.warnings),
                 *dict.fromkeys(warning for plan in plans for warning in plan.warnings),
-                *(f"{sentence} is not declared; --delete would remove it" for sentence in undeclared),
+                *(f"{thing} is not declared in the state files; --delete would remove it" for thing in undeclared),
             ),
             snapshot.cluster_id,
             merged([plan.wants._replace(settings=(), configs=not plan.wants.services) for plan in plans]),
@@ -234,10 +234,11 @@ def is_undeclared(declared: Declared, part: KindPlan, kind: str, thing: Rule | s
     claimants = declared.claimants(kind, thing)
     if len(claimants) > 1:
         part.refused.append(
-            f"{called} is in the scopes of two owners: {' and '.join(claimants)}; narrow one of the scopes"
+            f"{called} matches `scope.{kind}` in the state files of two owners: {' and '.join(claimants)}; "
+            "narrow one of the scopes"
         )
     elif claimants:
-        part.undeclared.append(f"{called}, which is in the scope of owner {claimants[0]},")
+        part.undeclared.append(f"{called}, which matches `scope.{kind}` of `owner: {claimants[0]}`,")
     return len(claimants) == 1
 
 

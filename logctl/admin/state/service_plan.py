@@ -50,8 +50,8 @@ def _undeclared(report: KindPlan, declared: Declared, kind: str, noun: str, exis
         owners = declared.claimants(kind, name)
         if len(owners) == 1 and (owners[0], kind) not in declared.sections:
             kept = (
-                f"undeclared {noun}s in the scope of owner {owners[0]} are kept: "
-                f"the owner's files have no section `{kind}`"
+                f"undeclared {noun}s that match `scope.{kind}` of `owner: {owners[0]}` are kept: "
+                f"that owner's state files have no section `{kind}`"
             )
             report.warnings.extend({kept} - set(report.warnings))
         elif is_undeclared(declared, report, kind, name, f"{noun} {name}"):

@@ -107,7 +107,7 @@ class Ownership:
         if owner is None or owner.doubt:
             return owner
         if configs is None:
-            doubt = "the topic's owner is unverified, because this user may not read the topic's settings"
+            doubt = "Kafka Streams might not have created the topic: this user may not read its settings to check"
             return TopicOwner(owner.application, doubt, denied=True)
         if _SET_BY_STREAMS not in configs:
             return TopicOwner(owner.application, "the topic was not created by Kafka Streams")

@@ -147,7 +147,9 @@ def _some(names: Sequence[str]) -> str:
 
 def _not_internal(application: StreamsApplication, flag: str, pattern: str) -> OperationFailed:
     owner = application.foreign.get(pattern)
-    reason = f"the topic belongs to application {owner.application}" if owner else "no such internal topic"
+    reason = "no such internal topic"
+    if owner:
+        reason = f"the topic belongs to application {owner.application}, not to {application.name}"
     hint = f"run `logctl stream describe {application.name}` to list the application's topics"
     return OperationFailed(f"{flag} {pattern}: {reason}", hint)
 
@@ -159,7 +161,7 @@ def _undecided(application: StreamsApplication, topics: Sequence[str]) -> Operat
     return kind(
         f"these topics might not be internal topics of application {name}: {doubts}",
         "name each topic that must not be deleted with --keep-topic or --input-topic, "
-        f"and add --internal-topic '{name}-*' to delete the rest",
+        f"and add --internal-topic '{name}-*' to delete the application's other internal topics",
     )
 
 

@@ -51,7 +51,9 @@ class ListedTier(TypedDict):
     backlog_bytes: Annotated[int | None, "size of the closed segments that are not uploaded yet; null: not reported"]
     backlog_segments: Annotated[int | None, "number of closed segments that are not uploaded yet; null: not reported"]
     waiting_since_ms: Annotated[
-        int | None, "when the pending upload last made progress, in ms since 1970; null: no pending upload is known"
+        int | None,
+        "when the pending upload to remote storage last made progress, in ms since 1970; "
+        "null: no pending upload is known",
     ]
     start_offset: Annotated[
         int | None, "the partition's first offset, local or remote; null for a whole topic, or if not reported"

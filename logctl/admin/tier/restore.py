@@ -51,7 +51,7 @@ class RestoreRequest(NamedTuple):
         for name, value in KEPT_SETTINGS.items():
             if self.create.configs.get(name, value) != value:
                 raise UsageError(
-                    f"a restore needs {name}={value} on topic {self.create.name}: "
+                    f"a restore needs {name}={value} on its target topic {self.create.name}: "
                     "with another value the cluster could delete or change restored records",
                     f"change {name} after the restore with `logctl config set`",
                 )
@@ -69,7 +69,7 @@ class RestoreRequest(NamedTuple):
             raise OperationFailed(message, "check the remote store's URL and the topic id")
         needed = selections[-1].number + 1
         if (self.create.partitions or needed) < needed:
-            message = f"--partitions is too low: the remote store has partition {needed - 1} of topic {self.topic}"
+            message = f"--partitions is too low: topic {self.topic} has {needed} or more partitions in the remote store"
             raise UsageError(message, f"give --partitions {needed}")
         topic = observe(session.cluster, self.create.wants(), session.deadline).topics.get(self.create.name)
         if topic is None:
@@ -94,7 +94,7 @@ class RestoreRequest(NamedTuple):
             raise OperationFailed(f"the remote store {store.url} has no topic {self.topic}", hint)
         if self.topic_id is None and len(ids) > 1:
             message = f"the remote store {store.url} has {len(ids)} topics named {self.topic} (ids {listed(ids, 10)})"
-            raise UsageError(message, f"choose with --topic-id ID; {hint}")
+            raise UsageError(message, f"choose the topic to restore with --topic-id ID; {hint}")
         if self.topic_id is not None and self.topic_id not in ids:
             message = f"the remote store {store.url} has no topic {self.topic} with the id {self.topic_id}"
             raise OperationFailed(message, f"choose from: {listed(ids, 10)}")
@@ -106,7 +106,7 @@ class RestoreRequest(NamedTuple):
         source = RestoredBatches(store, selection, (lambda sentence: None) if self.skip_damaged else None)
         first = next((batch for part in selection.ranges for batch in source.of(part)), None)
         if first is None:
-            raise other_records(place, "the partition must be empty, as the remote store has no records for it")
+            raise other_records(place, "the store has no records for this partition, so the restore needs it empty")
         TargetRecords(session.cluster, place, (0, min(end, first.header.count)), session.deadline).expect(first)
 
 
@@ -202,7 +202,7 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
     yield from (f"skipped: {fault}" for fault in selection.faults)
     if undecided := selection.undecided:
         yield (
-            f"partition {selection.number}: the records of {counted(len(undecided), 'transaction')} are left out, "
+            f"partition {selection.number}: the records of {counted(len(undecided), 'transaction')} are not restored, "
             "because the remote store has no commit or abort marker for them; "
             f"first offset of each transaction: {listed(sorted(one[1] for one in undecided))}"
         )
@@ -211,7 +211,8 @@ def _partition_warnings(selection: PartitionSelection) -> Iterator[str]:
 
 def _partition_line(selection: PartitionSelection) -> str:
     start, end = selection.extent
-    aborted = f", without {counted(len(set(selection.aborted)), 'aborted transaction')}" if selection.aborted else ""
+    transactions = counted(len(set(selection.aborted)), "aborted transaction")
+    aborted = f", except the records of {transactions}" if selection.aborted else ""
     return (
         f"partition {selection.number}: the restore copies offsets {start} to {end - 1} "
         f"({size_text(selection.size_bytes)}){aborted}; new offsets in the target topic: "

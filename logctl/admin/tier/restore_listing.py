@@ -12,7 +12,9 @@ class TopicInStore(TypedDict):
     name: str
     topic_id: str
     partitions: Annotated[int, "number of the topic's partitions that have a segment in the remote store"]
-    segments: Annotated[int, "number of the topic's complete segments in the remote store, duplicates included"]
+    segments: Annotated[
+        int, "number of the topic's complete segments in the remote store, even if several hold the same offsets"
+    ]
     size_bytes: Annotated[int, "size of all objects of the topic in the remote store"]
     last_upload_ms: int | None
 

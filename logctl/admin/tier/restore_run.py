@@ -50,7 +50,7 @@ def check_target(topic: Topic, folder: str, partitions: int) -> None:
     configs = topic.configs or {}
     if lacking := [f"{name}={value}" for name, value in KEPT_SETTINGS.items() if configs.get(name) != value]:
         raise Declined(
-            f"topic {topic.name} lacks the settings that keep restored records unchanged: {', '.join(lacking)}",
+            f"topic {topic.name} must have {', '.join(lacking)} to keep restored records unchanged",
             f"{hint}, or restore into an empty topic that you create with {', '.join(lacking)}",
         )
 
@@ -109,7 +109,7 @@ class _RestoreRun:
         ends = self._end_offsets(self._target())
         for number in ends.keys() - self._planned.keys():
             if ends[number]:
-                detail = "the partition must be empty, as the remote store has no records for it"
+                detail = "the store has no records for this partition, so the restore needs it empty"
                 raise other_records((self._topic, number), detail)
         resumptions = {}
         for selection in selections:
@@ -122,7 +122,7 @@ class _RestoreRun:
         topic_id = self._topic_id
         if self._end_offsets(self._target()) != expected or self._topic_id != topic_id:
             raise OperationFailed(
-                f"topic {self._topic} does not end with the restored records: another client has changed the topic",
+                f"another client changed topic {self._topic} during the restore: its id or end offsets are unexpected",
                 "use --as NAME to restore the records into a topic that no producer writes to",
             )
         return self._sentence(selections, sum(expected.values()), found_records)
@@ -241,7 +241,7 @@ class _RestoreRun:
             number = "an unknown number" if lost else "an unknown number of offsets"
             lost.append(f"{number} at the end of {counted(self._unknown_ends, 'partition')}")
         if lost:
-            return f"{sentence}; the topic is incomplete: skipped {' and '.join(lost)}"
+            return f"{sentence}; the topic is incomplete (missing or damaged segments): skipped {' and '.join(lost)}"
         if self._has_faults or self._skipped or any(selection.faults for selection in selections):
             return f"{sentence}; the topic may be incomplete: see the warnings about damaged objects"
         return sentence

@@ -27,7 +27,7 @@ from logctl.wire.primitives import uuid_text
 
 def other_records(place: tuple[str, int], detail: str) -> Declined:
     return Declined(
-        f"partition {place[1]} of topic {place[0]} holds records that differ from those to restore: {detail}",
+        f"partition {place[1]} of topic {place[0]} holds records that do not match the remote store: {detail}",
         "restore into a new topic with --as NAME",
     )
 

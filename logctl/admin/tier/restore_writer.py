@@ -152,7 +152,8 @@ class PartitionAppender:
             raise refusal(self._where, code, answer.error_message, hint)
         if code == errors.OUT_OF_ORDER_SEQUENCE_NUMBER:
             hint = "repeat the command when no other restore of this topic is running"
-            raise OperationFailed(f"{self._where} no longer ends at the expected offset {sent.offset}", hint)
+            message = f"{self._where} no longer ends at offset {sent.offset}, where the restore was to continue"
+            raise OperationFailed(message, hint)
         if code and errors.describe(code).retriable:
             return refusal(self._where, code, answer.error_message)
         if code not in (errors.NONE, errors.DUPLICATE_SEQUENCE_NUMBER):

@@ -30,7 +30,8 @@ def open_named_store(url: str, settings: Mapping[str, str]) -> ObjectStore:
     scheme, _, path, _ = parse_url(url)
     for name, value in settings.items():
         if name not in _SETTINGS:
-            raise UsageError(f"--tier-config: {name} is not a credential setting", f"use {', '.join(_SETTINGS)}")
+            message = f"--tier-config takes only credentials, and {name} is not a credential setting"
+            raise UsageError(message, f"use {', '.join(_SETTINGS)}")
         if scheme == "file" or _SCHEMES.get(name.split(".")[3], scheme) != scheme:
             raise UsageError(f"--tier-config: {name} has no effect on a {scheme}:// store", f"leave out {name}")
         if name == names.INSTANCE_METADATA and value.lower() not in ("true", "false"):

@@ -42,7 +42,8 @@ def limit_value(setting: str, text: str) -> str:
     value = span_ms(text) if is_time else size_bytes(text)
     if value is None:
         kind, forms = ("a duration with a unit", "12h, 30d") if is_time else ("a size", "512MiB, 10GB")
-        raise UsageError(f"{OPTIONS[setting]}: {text!r} is not {kind}", f"write {forms} or unlimited")
+        hint = f"give {OPTIONS[setting]} a value such as {forms} or unlimited"
+        raise UsageError(f"{OPTIONS[setting]}: {text!r} is not {kind}", hint)
     if value >= 1 << 63:
         raise UsageError(f"{OPTIONS[setting]}: {text!r} is too large", "for no retention limit, write `unlimited`")
     if abs(value - round(value)) > 1e-3:
@@ -211,7 +212,10 @@ class DisableTier(NamedTuple):
         tier = topic_tier(self.topic, settings.values)
         total = limits_text(tier.retention_ms, tier.retention_bytes)
         summary = f"topic {self.topic}: uploads to remote storage stop, and the remote records stay readable"
-        warning = f"new records of topic {self.topic} stay on the brokers' disks for the total retention ({total})"
+        warning = (
+            f"without uploads to remote storage, new records of topic {self.topic} stay on the brokers' disks "
+            f"for the total retention ({total})"
+        )
         return settings.tier_plan(title, edits, step)._replace(summary=(summary,), warnings=(warning,))
 
     def _deletion(self, title: str, settings: _TopicSettings) -> Plan:

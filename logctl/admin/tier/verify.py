@@ -163,7 +163,7 @@ class _TierVerifier:
         except OperationFailed as error:
             problem = error.message
         if problem:
-            message = f"not all offsets of topic {topic.name} were compared with its segments: {problem}"
+            message = f"not all offsets of topic {topic.name} were compared with its remote segments: {problem}"
             check.error = OperationFailed(message, "run `logctl cluster health` to check brokers and partitions")
         return {number: offset for (_, number), offset in found.items()}
 

@@ -144,7 +144,8 @@ class CreateTopic(NamedTuple):
 
     def _sentence(self) -> str:
         if self.assignment:
-            return f"create topic {self.name} with {counted(len(self.assignment), 'partition')} on the given brokers"
+            partitions = counted(len(self.assignment), "partition")
+            return f"create topic {self.name} with {partitions} and the given replica assignment"
         partitions = "the default number of partitions"
         if self.partitions is not None:
             partitions = counted(self.partitions, "partition")
@@ -249,7 +250,8 @@ class AddPartitions(NamedTuple):
         arguments = {"name": self.name, "total": self.total, "assignment": [list(one) for one in self.assignment]}
         risk = Risk.DESTRUCTIVE if self.name in _LOST_BY_GROWTH else Risk.DISRUPTIVE
         step = Step("topic.add_partitions", sentence, arguments, risk, (there,))
-        effect = _LOST_BY_GROWTH.get(self.name, "records with a key may go to another partition than before")
+        remapped = "with more partitions, records with a key may go to another partition"
+        effect = _LOST_BY_GROWTH.get(self.name, remapped)
         warning = f"{effect}, and partitions cannot be removed"
         return Plan(title, (change,), (step,), (), (warning,), snapshot.cluster_id, Wants((self.name,)))
 

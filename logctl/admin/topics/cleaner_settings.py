@@ -151,7 +151,8 @@ def _trigger(
 def _why_not_smaller(topic: str, sample: KeySample | None, sizes: LogSizes) -> tuple[str, LogctlError | None]:
     """The reason, and an error if records remain that compaction should remove."""
     if sample is None:
-        return f"no records could be sampled; the topic may be compacted already, and {_NOT_CLEANED}", None
+        unread = "logctl could not read records to check for repeated keys"
+        return f"{unread}; the topic may be compacted already, and {_NOT_CLEANED}", None
     if not sample.superseded:
         return f"no key repeats in the topic's last {counted(sample.records, 'record')}", None
     reason = (

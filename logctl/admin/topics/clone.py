@@ -84,7 +84,7 @@ class CloneTopic(NamedTuple):
     def check(self) -> None:
         """Check the arguments without a request to the cluster. Raises UsageError."""
         if self.source == self.target and self.definition is None:
-            raise UsageError(f"topic {self.source} cannot be a clone of itself", "give the clone a name of its own")
+            raise UsageError(f"topic {self.source} cannot be a clone of itself", "give the new topic another name")
         CreateTopic(self.target, self.partitions, self.replication_factor, self.configs).check()
 
     def wants(self) -> Wants:

@@ -256,8 +256,8 @@ def sized(topic: TopicSize) -> SizedTopic:
 
 def size_headline(item: Mapping[str, Any]) -> str:
     held, disk = size_text(item["leader_size_bytes"]), size_text(item["size_bytes"])
-    remote = f", {size_text(item['remote_bytes'])} remote" if item.get("remote_bytes") is not None else ""
-    return neutral(f"topic {item['name']}, {held}, {disk} on disk{remote}") + "\n"
+    remote = f", {size_text(item['remote_bytes'])} in remote storage" if item.get("remote_bytes") is not None else ""
+    return neutral(f"topic {item['name']}, {held} on the leaders, {disk} on all replicas{remote}") + "\n"
 
 
 def _headline(item: Mapping[str, Any]) -> str:

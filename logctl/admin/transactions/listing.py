@@ -44,7 +44,7 @@ class ActiveProducer(TypedDict):
 
 
 class HangingTransaction(ActiveProducer):
-    open_ms: Annotated[int | None, "time since the producer's last batch; null when unknown"]
+    open_ms: Annotated[int | None, "time the transaction has stayed open since its last batch; null when unknown"]
     transactional_id: Annotated[str | None, "the producer's transactional id; null: unknown to all coordinators"]
 
 

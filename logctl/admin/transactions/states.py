@@ -144,7 +144,8 @@ def _check_filters(wanted: Wanted, version: int) -> None:
 
 def _take_list(node: int, answer: Any, found: FoundTransactions) -> None:
     if answer.error_code == errors.INVALID_REGULAR_EXPRESSION:
-        raise UsageError("--pattern is not a valid regular expression", "for example: --pattern 'payments-.*'")
+        hint = "write a regular expression for transactional ids, such as --pattern 'payments-.*'"
+        raise UsageError("--pattern is not a valid regular expression", hint)
     if answer.error_code:
         found.failures[f"broker {node}"] = refusal(f"cannot list the transactions of broker {node}", answer.error_code)
         return

@@ -93,7 +93,11 @@ class AbortHanging(NamedTuple):
                 "authorized to describe all transactional ids"
             )
             if not self.forced:
-                raise AccessDenied(doubt, "get the Describe permission on all transactional ids (*), or add --force")
+                raise AccessDenied(
+                    doubt,
+                    "ask an administrator for the Describe permission on all transactional ids (*), "
+                    "or add --force to abort the transaction anyway",
+                )
             return (f"{doubt}; if the transaction commits after this abort, its records in this partition are lost",)
         if before["held_by"] is None:
             return ()
@@ -129,7 +133,8 @@ def _place_in(name: str) -> tuple[TopicPartition, int]:
     found = _OPEN_NAME.fullmatch(name)
     if found is None:
         raise UsageError(
-            f"{name!r} is not a valid name for an open transaction", "write the transaction as TOPIC-PARTITION@OFFSET"
+            f"{name!r} does not identify an open transaction by its partition and first offset",
+            "write the transaction as TOPIC-PARTITION@OFFSET, where OFFSET is its first offset in the partition",
         )
     return (found[1], int(found[2])), int(found[3])
 
@@ -231,7 +236,8 @@ class Terminate(NamedTuple):
         if before["state"] == "PrepareCommit":
             raise OperationFailed(
                 f"the transaction of transactional id {self.transactional_id} is committed, and cannot be aborted",
-                f"the commit is not complete yet on {', '.join(before['partitions']) or 'the coordinator'}; run "
+                "the transaction's commit is not complete yet on "
+                f"{', '.join(before['partitions']) or 'the coordinator'}; run "
                 "`logctl cluster health` to find the partitions without a leader or with too few in-sync replicas",
             )
         count = len(before["partitions"])

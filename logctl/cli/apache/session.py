@@ -66,7 +66,7 @@ def _wait_for_broker(session: Session, call: str) -> None:
             return
         except Unreachable as silent:
             if not is_reported:
-                warn(f"{silent.message}; waiting for {session.timeout_s:g} s at most, until a broker answers")
+                warn(f"{silent.message}; waiting up to {session.timeout_s:g} s in total for any broker to answer")
                 is_reported = True
             if session.deadline.expired:
                 raise ScriptFailure(

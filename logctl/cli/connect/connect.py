@@ -33,7 +33,7 @@ _Port = Annotated[
 ]
 _Settings = Annotated[
     list[str] | None,
-    typer.Option("-c", metavar="NAME=VALUE", help="A worker setting, by its Apache Kafka name. May be repeated."),
+    typer.Option("-c", metavar="NAME=VALUE", help="A Connect worker setting, by its Kafka name. May be repeated."),
 ]
 _Config = Annotated[
     str | None,
@@ -42,7 +42,8 @@ _Config = Annotated[
 _Heap = Annotated[str, typer.Option(metavar="SIZE", help="Maximum heap of the worker's JVM, such as 512m or 2g.")]
 _LogLevel = Annotated[str, typer.Option(metavar="warn|info|debug", help="Log level of the worker and its connectors.")]
 _Version = Annotated[
-    str | None, typer.Option(metavar="X.Y.Z", help=f"Apache Kafka release of the worker. Default: {KAFKA_VERSION}.")
+    str | None,
+    typer.Option(metavar="X.Y.Z", help=f"Apache Kafka release of the Connect worker. Default: {KAFKA_VERSION}."),
 ]
 _Home = Annotated[
     Path | None, typer.Option(metavar="DIR", help="Run the worker from this unpacked Apache Kafka distribution.")

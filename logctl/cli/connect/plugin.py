@@ -71,7 +71,8 @@ def install_command(
     home, wanted = plugins_home(plugins), [plugin_source(text, name, repository) for text in dict.fromkeys(sources)]
     if len({source.name for source in wanted}) < len(wanted):
         raise UsageError(
-            "several plugins would get the same name", "install the plugins one at a time, each with its own --name"
+            "several of the given Connect plugins would be installed under the same name",
+            "install the plugins one at a time, each with its own --name",
         )
     has_changed = False
     try:

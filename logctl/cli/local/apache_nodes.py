@@ -71,7 +71,8 @@ def engine_for(folder: Path, named: str | None, flags: ApacheFlags) -> str:
     others = [node for node in local_nodes.nodes_in(folder) if node.is_running and named not in (None, node.engine)]
     if others:
         raise Declined(
-            f"cannot switch engines while node {others[0].node_id} runs with {NAMES[others[0].engine]} in {folder}",
+            f"cannot change the broker implementation (--engine) of the nodes in {folder} "
+            f"while node {others[0].node_id} runs with {NAMES[others[0].engine]}",
             f"stop the nodes first with `logctl down{local_nodes.data_flag(folder)}`",
         )
     engine = named or engines.engine

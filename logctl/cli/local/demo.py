@@ -128,7 +128,7 @@ class DemoCluster:
         if not self._ready.is_set():
             self._failure = f"the demo did not start: its process ended with the last message: {self.sentence}"
         elif not self._complete.is_set():
-            self._failure = "the demo's process ended before it had added its services"
+            self._failure = "the demo cluster's process ended before it had set up the schema registry and other parts"
         self._ready.set()
         self._complete.set()
 
@@ -138,7 +138,8 @@ def check_incident(name: str) -> None:
     if name not in INCIDENTS:
         why = "simulating a full disk in the demo would fill this machine's real disk; " if name == "disk" else ""
         raise UsageError(
-            f"the demo has no incident {name!r}", f"{why}choose a demo incident from: {', '.join(INCIDENTS)}"
+            f"--incident: {name!r} is not a failure that the demo cluster can simulate",
+            f"{why}choose a demo incident from: {', '.join(INCIDENTS)}",
         )
 
 

@@ -90,7 +90,7 @@ class DemoCommands:
         words = [sys.executable, "-P", "-m", "logctl.cli.local.demo_command", str(self._parent_pipe)]
         with self._lock:
             if self.closed.is_set():
-                raise Cancelled("the demo has ended")
+                raise Cancelled("the command was not run, because the demo cluster has been stopped")
             process = subprocess.Popen(
                 [*words, *shlex.split(command)], stdin=subprocess.PIPE, stdout=output, stderr=subprocess.STDOUT,
                 text=True, errors="replace", env=self._environment, pass_fds=(self._parent_pipe,),

@@ -36,7 +36,7 @@ class ListedEngine(TypedDict):
     name: str
     engine: Annotated[str, "logctl (the bundled broker), apache (Apache Kafka) or flink (for SQL queries)"]
     version: str
-    state: Annotated[str, "state of the engine's installation: ready, no-java (no usable Java was found) or damaged"]
+    state: Annotated[str, "state of the broker or Flink installation: ready, no-java (no usable Java found) or damaged"]
     trouble: Annotated[str | None, "why the Kafka or Flink engine cannot be used"]
     source: Annotated[str, "origin of the engine: bundled (with logctl), maven, or distribution (--kafka-home)"]
     path: Annotated[str | None, "the folder with the jars, or the unpacked distribution, of Apache Kafka or Flink"]
@@ -152,7 +152,10 @@ def install_command(
         _install_flink(version, kafka_home)
         return
     if engine != "apache":
-        raise UsageError(f"{engine!r} is not an installable engine", "name the engine to install: apache or flink")
+        raise UsageError(
+            f"cannot install {engine!r}: only Apache Kafka and Apache Flink can be installed as engines",
+            "name the engine to install: apache or flink",
+        )
     from logctl.engine import apache
 
     jdk = apache.jdk()

@@ -85,10 +85,10 @@ def parse_services(text: str) -> Wanted:
                 f"--with names the service {kind} twice", f"start more instances of service {kind} with `{command}`"
             )
         if colon and not DEFAULT_PORTS[kind]:
-            raise UsageError(f"--with: the service {kind} does not take a port", f"write {kind} without a port")
+            raise UsageError(f"--with: the service {kind} does not take a port", f"write --with {kind} without a port")
         if colon and not (port.isascii() and port.isdecimal() and len(port) <= 5 and int(port) <= 65535):
             raise UsageError(
-                f"--with: {port!r} is not a port", f"give a port number, such as {kind}:{DEFAULT_PORTS[kind]}"
+                f"--with: {port!r} is not a port", f"write SERVICE:PORT, such as `--with {kind}:{DEFAULT_PORTS[kind]}`"
             )
         wanted[kind] = int(port) if colon else None
     return {kind: wanted[kind] for kind in DEFAULT_PORTS if kind in wanted}
@@ -153,8 +153,9 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
                 error.hint = f"choose another port for service {kind} with `--with {choice}`"
             elif metrics and "--metrics-port" in error.hint:
                 error.hint = (
-                    f"service {kind} serves its metrics on --metrics-port minus {_BELOW_METRICS_PORT[kind]}: free that "
-                    f"port, or run `logctl down{local_nodes.data_flag(folder)}` and start with another --metrics-port"
+                    f"the {kind} service serves its metrics on port {metrics[-1]} "
+                    f"(--metrics-port minus {_BELOW_METRICS_PORT[kind]}): free that port, "
+                    f"or run `logctl down{local_nodes.data_flag(folder)}` and start with another --metrics-port"
                 )
             _record_failed_start(folder, kind, error)
             raise
@@ -182,7 +183,7 @@ def _record_failed_start(folder: Path, kind: str, error: LogctlError) -> None:
 
     cluster_id = next((node.cluster_id for node in local_nodes.nodes_in(folder) if node.cluster_id), None)
     bootstrap, data = ",".join(local_nodes.addresses_in(folder)), folder.resolve()
-    advice = f"fix what kept service {kind} from starting, then repeat `logctl up{local_nodes.data_flag(data)}`"
+    advice = f"fix what kept the {kind} service from starting, then repeat `logctl up{local_nodes.data_flag(data)}`"
     with suppress(LogctlError, OSError), claimed_name(kind, None) as name:
         failed = LocalService(name, kind, "failed", cluster_id=cluster_id, bootstrap=bootstrap, data=str(data))
         identity = DEFAULT_IDENTITIES.get(kind, "")

@@ -50,8 +50,8 @@ def options_of_first(folder: Path, node: LocalNode, asked: StartFlags, chosen: S
     if node.is_running:
         if node.diary is None or not node.addresses:
             raise Declined(
-                f"node {node.node_id} runs in the foreground (process {node.pid}), and must be restarted so that "
-                "other nodes can reach it",
+                f"node {node.node_id} runs in the foreground (process {node.pid}), but adding nodes needs a restart "
+                "of this node in the background, as part of a multi-node cluster",
                 "stop the foreground node with Ctrl-C in its terminal, then repeat this command",
             )
         port = int(node.addresses[0].rpartition(":")[2])

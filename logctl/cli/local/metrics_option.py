@@ -55,7 +55,7 @@ def stored_metrics_address(folder: Path) -> tuple[str, int] | None:
     try:
         return parse_address(stored) if stored else None
     except ValueError as error:
-        raise UsageError(str(error), f"remove the stored setting with --unset {SETTING}") from None
+        raise UsageError(str(error), f"remove the data folder's setting with `logctl up --unset {SETTING}`") from None
 
 
 def _runs_apache(folder: Path, engine: str | None) -> bool:

@@ -147,7 +147,7 @@ def rehearsed(session: Session) -> Iterator[RehearsedCluster]:
                     cluster = RehearsedCluster(inner, data, RehearsedMachines(hosts, data))
                     for node_id in sorted(brokers.keys() - seen.brokers.keys()):
                         cluster.stop(node_id)
-                        note(f"stopped node {node_id} of the test cluster, because it is down in the real cluster")
+                        note(f"stopped node {node_id} of the rehearsal's test cluster: it is down in the real cluster")
                     yield cluster
         finally:
             os.environ.clear()
@@ -260,7 +260,7 @@ def _assignment(topic: Topic) -> tuple[tuple[int, ...], ...]:
     if len(counts) > 1:
         note(
             f"the partitions of topic {topic.name} have different numbers of replicas; "
-            f"on the test cluster, each partition has {counted(min(counts), 'replica')}"
+            f"on the rehearsal's test cluster, each partition is created with {counted(min(counts), 'replica')}"
         )
     return tuple(one.replicas[: min(counts)] for one in topic.partitions)
 

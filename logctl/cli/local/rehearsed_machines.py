@@ -29,7 +29,7 @@ class RehearsedMachines:
         """Raises UsageError where there is no inventory."""
         if not self._hosts:
             raise UsageError(
-                "the playbook has steps on other machines, which must be listed in the inventory of a context",
+                "the playbook has steps on other machines, but no context (saved connection) in use lists machines",
                 "use -C to name a context whose inventory lists the playbook's machines",
             )
         return self._hosts

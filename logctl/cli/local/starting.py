@@ -64,7 +64,7 @@ class StartChoice(NamedTuple):
             ConfigFileEntry(
                 name,
                 text,
-                f"-c {name}" if name in self.given else f"setting from the last start (remove with --unset {name})",
+                f"-c {name}" if name in self.given else f"setting kept from last start (remove with --unset {name})",
             )
             for name, text in texts.items()
         ]
@@ -120,7 +120,7 @@ def _differences(before: StartOptions, after: StartOptions) -> str:
     flags = [f"-c {name}" for name in sorted(names) if before.settings.get(name) != after.settings.get(name)]
     flags += ["--heap"] if before.heap != after.heap else []
     flags += ["--log-format"] if before.log_format != after.log_format else []
-    return ", ".join(flags) or "the settings of individual nodes"
+    return ", ".join(flags) or "the stored settings of any node"
 
 
 def make_folder(folder: Path) -> None:

@@ -86,7 +86,8 @@ def warn_of_missing_folder(folder: Path, asked: StartFlags) -> None:
 def _make_store_folder(path: Path, data: Path | None) -> None:
     first = os.path.relpath(os.path.realpath(path), os.path.realpath(data)).partition("/")[0] if data else ""
     if first == "." or first.startswith("node-"):
-        raise UsageError(f"--tier: {path} is the data folder or part of a log directory", "choose a separate folder")
+        hint = "give --tier a folder that is used only for tiered storage"
+        raise UsageError(f"--tier: {path} is the data folder or part of a log directory", hint)
     try:
         path.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -102,7 +103,8 @@ def refuse_other_store(folder: Path, before: StartOptions, after: StartOptions) 
     if new is None:
         change, way = "without tiered storage", "if no topic has records in tiered storage any more"
     else:
-        change, way = f"after a change to {new}", "if the new URL points to the same segments or a copy of them"
+        change = f"after a change to {new}"
+        way = "if the new tiered storage location holds the segments uploaded so far, or a copy of them"
     raise Declined(
         f"the nodes of {folder} have used tiered storage in {old}; {change}, uploaded records would be unreadable",
         f"{way}, repeat the `logctl up` command with --change-tier",

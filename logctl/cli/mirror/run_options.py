@@ -50,7 +50,7 @@ def merged_options(given: Mapping[str, Any], path: str | None) -> dict[str, Any]
 
 
 def _read_file(path: str) -> dict[str, Any]:
-    hint = f"the fields are {', '.join(_FIELDS)}"
+    hint = f"valid fields in a mirror file: {', '.join(_FIELDS)}"
     document = yaml_text.load(read_text(path, "the mirror's options", max_bytes=_MAX_FILE_BYTES), path)
     if not isinstance(document, dict):
         raise UsageError(f"{path}: the file must be a YAML mapping, with fields such as `from: CONTEXT`", hint)
@@ -81,7 +81,7 @@ def requested_definition(options: Mapping[str, Any], source: str | None, target:
             raise UsageError(f"{alias!r} is not a valid cluster alias", hint)
     if aliases[0] == aliases[1]:
         raise UsageError(
-            f"the source and the target cluster both have the alias {aliases[0]}",
+            f"the mirror's source and target clusters both have the alias {aliases[0]}",
             "give the mirror different source and target clusters, or set --source-alias or --target-alias",
         )
     name = options.get("mirror", aliases[0])

@@ -157,7 +157,7 @@ def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
         )
     if asked.listeners:
         raise UsageError(
-            "--listener cannot be used: the ports of a node in a data folder are assigned automatically",
+            "--listener cannot be used: a node that joins a `logctl up` cluster gets its ports automatically",
             "use --listener only with --directory",
         )
     _refuse_other_cluster(str(folder), layout.cluster_id, welcome)
@@ -169,7 +169,8 @@ def _in_folder(folder: Path, asked: _Asked, welcome: JoinInfo) -> NodeStart:
     if asked.voter and not member.votes:
         raise UsageError(
             f"--voter cannot be used: an earlier join added node {member.node_id} as a quorum observer, without a vote",
-            f"leave out --voter, or remove the node with `logctl node decommission {member.node_id}` and join again",
+            f"leave out --voter, or remove the node with `logctl node decommission {member.node_id}` "
+            "and run `logctl node join --voter` again",
         )
     layout = layout.with_member(member)
     given = {entry.name: entry.text for entry in asked.given}

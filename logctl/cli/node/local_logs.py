@@ -29,7 +29,7 @@ def local_nodes_for(context_name: str | None, data: Path | None, names: Sequence
         folder = (data or local_nodes.data_home()).absolute()
         if not (nodes := local_nodes.nodes_in(folder)):
             raise UsageError(
-                f"the data folder {folder} holds no local node",
+                f"the folder {folder} holds no local node created by `logctl up`",
                 "name the folder of local nodes with --data DIR, or a context that lists machines with -C",
             )
     by_name = {f"node-{node.node_id}": node for node in nodes}

@@ -91,7 +91,7 @@ def start(
     log_format: LogFormat = None,
     data: Data = None,
     detach: Annotated[
-        bool, typer.Option("--detach", help="With a node id: run in the background; return when the node is ready.")
+        bool, typer.Option("--detach", help="With NODE given: run in the background; return when the node is ready.")
     ] = False,
     engine: EngineName = None,
     kafka_version: KafkaVersion = None,
@@ -130,8 +130,8 @@ def start(
     if config is None:
         if settings or engine or flags.given():
             raise UsageError(
-                "cannot override the options that `logctl up` stored in the data folder when starting a node by its id",
-                "give -c, --engine, --heap, --kafka-version and --kafka-home to `logctl up` or `node start --config`",
+                "`logctl node start NODE` uses the options that `logctl up` stored, and cannot override them",
+                "-c, --engine, --heap, --kafka-version and --kafka-home need `logctl up` or `node start --config`",
             )
         return start_local(options, nodes or [], data, StartFlags(log_format=log_format), detach)
     _refuse_options_of_node_ids(options, detach, data)
@@ -146,7 +146,7 @@ def _refuse_options_of_node_ids(options: StartingOptions, detach: bool, data: Pa
     if options.typed:
         raise UsageError(
             "`logctl node start --config` does not accept options such as -b, -C and --dry-run",
-            "when you start a node with --config, leave out options such as -b, -C and --dry-run",
+            "with --config, leave out the options that connect to a cluster (-b, -C) or control a change (--dry-run)",
         )
     if detach:
         raise UsageError(
@@ -323,7 +323,7 @@ class LocalNodeItem(TypedDict):
     log_dirs: list[str]
     started_ms: Annotated[int, "start time of the node, ms since 1970; 0 when unknown"]
     metrics_address: Annotated[str | None, "host:port of the node's metrics endpoint"]
-    diary: Annotated[str | None, "path of the node's log file"]
+    diary: Annotated[str | None, "path of the node's application log file"]
     engine: Annotated[str, "the broker engine that runs the node: logctl or apache"]
     metadata_end: Annotated[int | None, "end offset of the node's metadata log"]
     memory_bytes: Annotated[int | None, "memory used by the node's process, in bytes"]

@@ -298,7 +298,7 @@ def logs_command(
     with remote:
         names = select(remote.hosts, nodes or [])
         if follow and len(names) > at_once:
-            hint = f"name fewer nodes, or add --at-once {len(names)}"
+            hint = f"name fewer nodes, or add --at-once {len(names)} to follow the logs of all of them"
             raise UsageError(f"cannot follow the logs of {len(names)} nodes: --at-once allows only {at_once}", hint)
         return _show_logs(remote.read_log(names, lines=lines, since_s=since_s, follow=follow), names, follow)
 

@@ -32,8 +32,8 @@ def start_local(
             return None
     if asked.log_format:
         raise UsageError(
-            "--log-format works only when a single node is started directly from its data folder",
-            "give a single node id together with --data DIR, or omit --log-format",
+            "--log-format works only when starting one local node, without options such as -b, -C or --dry-run",
+            "omit --log-format, or give --data DIR and the id of one node that is not suspended",
         )
     return _start_as_change(options, node_ids, folder, names_cluster)
 

@@ -93,7 +93,7 @@ class RecordDecoding:
 def _after_masks(decoded: bytes | None, masked: bytes | None) -> bytes | None:
     """Masked JSON loses its schema id, and a reason could quote masked data."""
     if masked is not None and isinstance(decoded, Undecodable):
-        return Undecodable.of(masked, "the masking rules hide why the record cannot be decoded")
+        return Undecodable.of(masked, "the reason is not shown, because it could reveal masked data")
     if masked is decoded or masked is None:
         return masked
     return masked if masked == MASK.encode() else DecodedJson.of(masked)

@@ -186,7 +186,7 @@ def _source(
     encoded = [flags.part for flags in schemas if flags.is_given]
     has_keys = shape.json_lines or shape.reader or plain.tombstones or (plain.separator, plain.key) != (None, None)
     if "key" in encoded and not has_keys:
-        hint = "add --key-separator, --key, --tombstones or --json"
+        hint = "give the records keys with --key-separator, --key, --tombstones or --json"
         raise UsageError("a schema for keys was requested, but the input records have no keys", hint)
     lines = _line_format(*plain)
     # Lines without keys that a schema encodes are JSON text, and may begin with a byte order mark.
@@ -228,7 +228,7 @@ def _transaction_timeout_ms(name: str | None, timeout: str | None, acks: Acks, i
     from logctl.durations import parse_duration_s
 
     if timeout.strip().replace(".", "", 1).isdecimal():
-        hint = f"write {timeout.strip()}ms or {timeout.strip()}s"
+        hint = f"write --transaction-timeout {timeout.strip()}ms or --transaction-timeout {timeout.strip()}s"
         raise UsageError(f"--transaction-timeout {timeout} needs a unit", hint)
     return max(1, round(parse_duration_s(timeout) * 1000))
 
@@ -278,7 +278,7 @@ def _parser(shape: _Shape, encoded: Sequence[str]) -> Callable[[bytes, int], Par
     if shape.json_lines:
         return partial(parse_json_as_new if shape.as_new else parse_json, encoded=encoded)
     if shape.as_new:
-        raise UsageError("--as-new needs --json: other input has no partition or timestamp to ignore")
+        raise UsageError("--as-new needs --json: it ignores the partition and timestamp of JSON input records")
     if shape.reader:
         from logctl.admin.records.console import console_reader
 

@@ -85,7 +85,8 @@ class Source(NamedTuple):
         except UsageError as error:
             raise UsageError(f"{source_name(name)}, {error.message}", error.hint) if first else error from None
         except LogctlError as error:
-            error.message = f"line {number - first} of {source_name(name)} was not encoded: {error.message}"
+            line_name = f"line {number - first} of {source_name(name)}"
+            error.message = f"{line_name} was not produced, because encoding it with a schema failed: {error.message}"
             raise InputStopped(error) from None
         finally:
             yield parsed

@@ -134,15 +134,15 @@ def _for_the_shell(error: BaseException) -> BaseException:
 def _unknown(transaction: TransactionalProducer, topic: str, tally: Tally, error: BaseException) -> CommitUnknown:
     message = error.message if isinstance(error, CommitUnknown) else _INTERRUPTED
     hint = (
-        f"before you write the input again, run `{_command('txn describe', transaction.transactional_id)}`: "
+        f"before you produce the records again, run `{_command('txn describe', transaction.transactional_id)}`: "
         "PrepareCommit or CompleteCommit means that all records are committed, CompleteAbort that none is, and Ongoing "
         "that the outcome is still open"
     )
     for number, (offset, _) in sorted(tally.offsets.items())[:1]:
         read = f"record consume -p {number} --from {offset} --to {offset + 1} --isolation read_committed"
         hint += (
-            f"; if the transactional id has been used again, run `{_command(read, topic)}` instead: when it succeeds, "
-            "it prints a record only if this transaction was committed"
+            f"; if a producer has used the transactional id since then, run `{_command(read, topic)}` instead: "
+            "when it succeeds, it prints a record only if your records were committed"
         )
     return CommitUnknown(message, hint)
 

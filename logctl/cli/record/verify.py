@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 class FoundFinding(TypedDict):
     offset: int
     problem: Annotated[str, "kind of finding, such as checksum (CRC mismatch) or gap (missing offsets)"]
-    wrong: Annotated[bool, "true for an error, false for an informational finding"]
+    wrong: Annotated[bool, "true if the finding is an error in the partition's data, false if it is only a note"]
     message: str
 
 
@@ -45,31 +45,34 @@ class VerifiedPartition(TypedDict):
     records: Annotated[int, "number of records, excluding control records"]
     size_bytes: int
     compression: Annotated[dict[str, int], "number of record batches per compression codec"]
-    producers: Annotated[int, "number of idempotent and transactional producers seen"]
+    producers: Annotated[int, "number of idempotent and transactional producers in the offset range read"]
     committed: Annotated[int, "number of transactions whose commit marker was read"]
     aborted: Annotated[int, "number of transactions whose abort marker was read"]
     open: Annotated[int, "number of transactions without a commit or abort marker in the range read"]
-    missing: Annotated[int, "number of offsets without a record: removed by compaction, or lost if a gap is reported"]
+    missing: Annotated[int, "number of offsets without a record; an error unless the topic is compacted"]
     out_of_order: Annotated[int, "number of records with an earlier timestamp than a preceding record; not an error"]
-    wrong: Annotated[int, "number of findings that are errors"]
+    wrong: Annotated[int, "number of errors found in the partition's data"]
     findings: Annotated[list[FoundFinding], "the first 100 errors and notes from verifying the partition"]
 
 
 class SentValues(TypedDict):
-    sent: Annotated[int, "number of values in the --sent file"]
-    stored: Annotated[int, "number of sent values that are stored exactly as often as they were sent"]
+    sent: Annotated[int, "number of expected record values in the --sent file, one per line"]
+    stored: Annotated[int, "number of values that occur in the topic exactly as often as in the --sent file"]
     lost: int
     duplicated: int
-    reordered: Annotated[int, "number of records stored in another order than in the --sent file"]
-    strangers: Annotated[int, "number of records whose value is not in the --sent file"]
+    reordered: Annotated[int, "number of records stored in another order than the expected values (--sent file)"]
+    strangers: Annotated[int, "number of records whose value is not among the expected values (--sent file)"]
     lost_lines: Annotated[list[int], "line numbers in the --sent file of the first ten lost values"]
-    duplicated_lines: Annotated[list[int], "line numbers in the --sent file of the first ten duplicated values"]
+    duplicated_lines: Annotated[
+        list[int], "line numbers in the --sent file of the first ten values that the topic holds too often"
+    ]
 
 
 class VerifyDocument(TypedDict):
     cluster_id: str | None
     sent: Annotated[
-        SentValues | None, "counts from comparing the stored record values with the --sent file; null without --sent"
+        SentValues | None,
+        "how many record values of the --sent file are stored, lost, duplicated or reordered; null without --sent",
     ]
 
 
@@ -248,7 +251,7 @@ def _tell(checks: Mapping[TopicPartition, PartitionCheck], result: SentResult | 
         (result.reordered, "out of order", []),
         (result.strangers, f"other stored record{'' if result.strangers == 1 else 's'} not in the --sent file", []),
     )
-    parts = [f"{count_text(result.stored)} of {count_text(result.sent)} values in the --sent file are stored as sent"]
+    parts = [f"{count_text(result.stored)} of {count_text(result.sent)} --sent values are stored in the topic as sent"]
     for count, what, lines in counts:
         noun = "line" if count == 1 else "lines"
         where = f" ({noun} {', '.join(map(str, lines))}{', ...' if count > len(lines) else ''})" if lines else ""

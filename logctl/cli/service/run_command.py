@@ -204,7 +204,7 @@ def _call(target: ClusterTarget, ask: Callable[[str], str], writes: bool) -> Ser
 
     if writes and os.environ.get("LOGCTL_READ_ONLY", "") not in ("", "0"):
         raise Declined(
-            "LOGCTL_READ_ONLY=1 refuses every change, and this service writes to the cluster",
+            "cannot start a service that writes to the cluster: LOGCTL_READ_ONLY=1 refuses every change",
             "unset LOGCTL_READ_ONLY to allow changes",
         )
     found = approach(target, ask)

@@ -103,7 +103,7 @@ def _ask(where: str) -> None:
 
 
 def _ask_name(name: str, where: str) -> None:
-    if ask_line(f"Type {neutral(name)} to go ahead{_on(where)}: ") != name:
+    if ask_line(f"Type the name '{neutral(name)}' to confirm the change{_on(where)}: ") != name:
         raise Declined(f"the typed name does not match {neutral(name)}; nothing was changed")
 
 

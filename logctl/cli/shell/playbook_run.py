@@ -48,7 +48,7 @@ def show_plan(plan: PlaybookPlan) -> None:
         state = "" if step.state in (CHANGES, step.title) else f"{step.state}{': ' if what else ''}"
         output.note(f"  {step.key}  {step.title}: {state}{what}")
     if len(steps) > _SHOWN:
-        output.note(f"  and {len(steps) - _SHOWN} more playbook steps; `logctl playbook plan` shows all steps")
+        output.note(f"  playbook steps not shown: {len(steps) - _SHOWN}; `logctl playbook plan` shows all steps")
 
 
 class PlaybookAccount:

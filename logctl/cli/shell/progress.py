@@ -106,8 +106,9 @@ class Account:
         rest = [one.resource for one in self.plan.changes if one.resource not in {*done, *sent}]
         output.note(f"interrupted: {len(done)} of {counted(len(self.plan.changes), 'change')} done and verified")
         if self._under_way is not None:
-            output.note(f"the cluster continues the step '{self._sentence}': {progress_text(self._under_way)}")
-        _list("the interrupted command's change was accepted, but not verified yet", sent)
+            how_far = progress_text(self._under_way)
+            output.note(f"the cluster continues the interrupted command's step '{self._sentence}': {how_far}")
+        _list("the cluster accepted, but the interrupted command did not verify, the changes to", sent)
         _list("not changed by the interrupted command, or outcome unknown (request not answered yet)", rest)
         if self.plan_id is not None:
             output.note(f"hint: {self.how_to_go_on()}")

@@ -240,7 +240,8 @@ class TableResultWriter(ResultWriter):
         if table.left_out:
             output.flush()
             names = ", ".join(reversed(table.left_out))
-            output.note(f"columns not shown at a terminal width of {width}: {names}; select them, or see -o wide")
+            advice = "SELECT fewer columns, or use -o wide"
+            output.note(f"columns not shown at a terminal width of {width}: {names}; {advice}")
 
 
 def _cells(values: Sequence[Any]) -> Sequence[str]:

@@ -169,7 +169,7 @@ def load(data: Path) -> ApacheLayout | None:
     except (ValueError, TypeError, KeyError) as error:
         raise UsageError(
             f"{path} does not describe the nodes of {data} ({type(error).__name__}: {error})",
-            f"restore {path.name} from a backup; for a single node you can instead move that file away: "
+            f"restore {path} from a backup; for a single node you can instead rename the damaged file: "
             "`logctl up --engine apache` then starts the node with its existing data",
         ) from error
 
@@ -227,7 +227,7 @@ def decide(
     """The layout to start from. Raises UsageError."""
     settings = given(options.settings)
     if options.controllers not in (None, "combined", "separate"):
-        raise UsageError(f"--controllers must be combined or separate, not {options.controllers!r}")
+        raise UsageError(f"--controllers must be 'combined' or 'separate', not {options.controllers!r}")
     if options.version is not None:
         check_version(options.version)
     if options.heap is not None and not _SIZE.fullmatch(options.heap):

@@ -125,7 +125,7 @@ def refuse_untranslated(settings: Mapping[str, str]) -> None:
     """Raises UsageError if a file that is used as it is names its store only in a way that Apache Kafka ignores."""
     if URL_SETTING in settings and PLUGIN_CLASS not in settings and own_url(store_settings(settings)):
         raise UsageError(
-            f"Apache Kafka does not have the setting {URL_SETTING}, and could not read the segments in tiered storage",
+            f"Apache Kafka does not have the setting {URL_SETTING}, so it would be unable to read remote segments",
             "add --translate to convert the node's settings for Apache Kafka, "
             f"or set {PLUGIN_CLASS} and the other settings of a tiered storage plugin",
         )

@@ -166,9 +166,8 @@ class Authorization:
         if len(self._reported) >= _REPORTED_MAX:
             self._reported.clear()
         self._reported[message] = _Reported(now_ms)
-        self.report(
-            f"{message}, {before.more} more times since the last report" if before and before.more else message
-        )
+        repeats = f" (denied {before.more} more times since the last report)" if before and before.more else ""
+        self.report(message + repeats)
 
     def may_on_cluster(self, request: Request[Any], operation: AclOperation) -> bool:
         """May the sender do this to the cluster? For what may be allowed in another way too: no refusal is logged."""

@@ -197,6 +197,6 @@ def check_log_dirs(settings: Settings, log_dir: Path) -> None:
         raise UsageError(
             f"{settings.place(name)}: node {settings.node_id} must keep its metadata in {log_dir}, or `logctl down` "
             "would not find the node",
-            f"for a single node, list the metadata directory first: -c log.dirs={log_dir},OTHER_DIR; otherwise use "
-            "`logctl node start --config FILE`",
+            f"to add a log directory to a single node, list the metadata directory first: -c log.dirs={log_dir},"
+            "OTHER_DIR; for several nodes or another metadata directory, use `logctl node start --config FILE`",
         )

@@ -22,9 +22,7 @@ def _classes(*names: str) -> tuple[str, ...]:
     return tuple(f"org.apache.kafka.common.security.{name}" for name in names)
 
 
-_OPENSSL: Final = (
-    "remove the unsupported security setting, and restrict TLS with ssl.enabled.protocols and ssl.cipher.suites"
-)
+_OPENSSL: Final = "and restrict TLS with ssl.enabled.protocols and ssl.cipher.suites"
 PROTECTIONS: Final = {
     "authorizer.class.name": Protection(f"set authorizer.class.name={STANDARD}", (STANDARD,)),
     "principal.builder.class": Protection(
@@ -48,9 +46,11 @@ PROTECTIONS: Final = {
         "validate OAuth tokens with sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience",
         _classes("oauthbearer.BrokerJwtValidator"),
     ),
-    "security.providers": Protection(_OPENSSL),
-    "ssl.engine.factory.class": Protection(_OPENSSL, _classes("ssl.DefaultSslEngineFactory")),
-    "ssl.provider": Protection(_OPENSSL, ("SunJSSE",)),
+    "security.providers": Protection(f"remove security.providers, {_OPENSSL}"),
+    "ssl.engine.factory.class": Protection(
+        f"remove ssl.engine.factory.class, {_OPENSSL}", _classes("ssl.DefaultSslEngineFactory")
+    ),
+    "ssl.provider": Protection(f"remove ssl.provider, {_OPENSSL}", ("SunJSSE",)),
     "ssl.trustmanager.algorithm": Protection(
         "set ssl.trustmanager.algorithm=PKIX", ("SunPKIX", "SunX509", "X509", "X.509")
     ),

@@ -555,14 +555,14 @@ def _voter(text: str, place: str) -> QuorumVoterAddress:
     node_id, at, address = text.partition("@")
     host, colon, port = address.rpartition(":")
     if not at or not colon or not node_id.isdecimal() or not port.isdecimal():
-        raise UsageError(f"{place}: {text!r} is not ID@HOST:PORT", "for example 1@127.0.0.1:9093")
+        raise UsageError(f"{place}: {text!r} is not ID@HOST:PORT", "write each voter like 1@127.0.0.1:9093")
     return QuorumVoterAddress(int(node_id), host.strip("[]"), int(port))
 
 
 def _seed(text: str, place: str) -> ListenerAddress:
     host, colon, port = text.rpartition(":")
     if not colon or not port.isdecimal():
-        raise UsageError(f"{place}: {text!r} is not HOST:PORT", "for example 127.0.0.1:9093")
+        raise UsageError(f"{place}: {text!r} is not HOST:PORT", "write each address like 127.0.0.1:9093")
     return ListenerAddress("", "PLAINTEXT", host.strip("[]"), int(port))
 
 
@@ -570,7 +570,9 @@ def _listener(text: str, protocols: dict[str, str], place: str) -> ListenerAddre
     name, scheme, rest = text.partition("://")
     host, colon, port = rest.rpartition(":")
     if not scheme or not colon or not port.isdigit() or not 0 <= int(port) <= 65535:
-        raise UsageError(f"{place}: {text!r} is not NAME://host:port", "for example PLAINTEXT://127.0.0.1:9092")
+        raise UsageError(
+            f"{place}: {text!r} is not NAME://host:port", "write each listener like PLAINTEXT://127.0.0.1:9092"
+        )
     if name.upper() not in protocols:
         raise UsageError(
             f"{place}: listener {name} has no security protocol",

@@ -29,7 +29,7 @@ CATALOGUE: Final[dict[str, ConfigDefinition]] = {
         ),
         config(
             "match", "list", "", _matches, "",
-            "Clients that this client metrics subscription applies to, as patterns such as client_id=billing-.*",
+            "Clients that this client metrics subscription applies to, as patterns (such as client_id=billing-.*).",
         ),
         config("metrics", "list", "", anything, "", "Name prefixes of the metrics that clients push; * for all."),
     )

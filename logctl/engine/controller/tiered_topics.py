@@ -106,6 +106,6 @@ def check_metadata_topic_unused(controller: Controller, topic: str, change: str)
     if user is not None:
         raise WireError(
             errors.POLICY_VIOLATION,
-            f"{METADATA_TOPIC} cannot {change} while topics such as {user} use tiered storage: it holds the "
-            "metadata of their remote segments",
+            f"{METADATA_TOPIC} cannot {change} while topics such as {user} use tiered storage: the metadata of "
+            f"their remote segments is in {METADATA_TOPIC}",
         )

@@ -163,11 +163,12 @@ _TABLE: Final = (
     config(
         "remote.copy.lag.bytes", "long", "-1", at_least(-1), "log.remote.copy.lag.bytes",
         "* With tiered storage: a segment is copied to remote storage once this many newer bytes follow it; "
-        "-1 uses local.retention.bytes.",
+        "-1 means the value of local.retention.bytes. No effect while remote.copy.lag.ms is 0.",
     ),
     config(
         "remote.copy.lag.ms", "long", "0", at_least(-1), "log.remote.copy.lag.ms",
-        "* With tiered storage: a segment is copied to remote storage at this age; -1 uses local.retention.ms.",
+        "* With tiered storage: a segment is copied to remote storage at this age; "
+        "-1 means the value of local.retention.ms.",
     ),
     config(
         "remote.log.copy.disable", "bool", "false", anything, "",

@@ -100,7 +100,7 @@ def _no_listener(settings: Settings, place: str) -> UsageError:
 def _lines_to_add(settings: Settings) -> str:
     best = max(settings.advertised, key=lambda one: (not is_loopback(one.host), one.protocol != "PLAINTEXT"))
     own = ListenerSettings(settings, best)
-    hint = f"add the line {_NAME}={best.name}"
+    hint = f"add the line {_NAME}={best.name} to the node's settings"
     return f"{hint}; so that nodes can log in on that listener, also add {login_lines(own)}" if own.has_sasl else hint
 
 

@@ -149,7 +149,8 @@ class SecuredConnection(Connection):
         key = int.from_bytes(view[start : start + 2], "big")
         if key not in _BEFORE_LOGIN and not login.is_valid(self.server.now_ms):
             name = API[key].name if key in API else f"API {key}"
-            self.cut(f"asked for {name} {'before logging in' if login.user is None else 'after its login ended'}")
+            ended = "after its re-authentication failed" if login.failed else "after its SASL session expired"
+            self.cut(f"asked for {name} {'before logging in' if login.user is None else ended}")
             return
         super()._handle(view, start, stop)
         if login.user is not None and key == _SASL_AUTHENTICATE and not login.failed and not self.closed:

@@ -412,7 +412,7 @@ class Log(RetainedLog):
             self._unsealed.remove(segment)
         if self._was_taken_back(segment) and position < segment.size:
             kept = segment.keep_tail(position)
-            self.notes.append(f"Truncation removed records restored from a *.damaged file; they are kept in {kept}")
+            self.notes.append(f"Records once restored from a *.damaged file were truncated; a copy is in {kept}")
         self._after_cut(segment.cut(offset, position))
 
     def truncate_fully_at(self, offset: int, now_ms: int = 0) -> None:
@@ -460,7 +460,7 @@ class Log(RetainedLog):
         self._forget(segment)
         if self._was_taken_back(segment):
             self._has_set_aside = True
-            segment.set_aside("This segment, restored from a *.damaged file, is not in the leader's log", self.notes)
+            segment.set_aside("The leader lacks this segment, once restored here from a *.damaged file", self.notes)
             return
         segment.release()
         for path in segment.files():

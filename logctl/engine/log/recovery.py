@@ -264,7 +264,7 @@ class Recovery:
         lost = size - position
         note = (
             f"{segment.path('.log')}: {scanner.damage} at position {position}; "
-            f"the last {lost} bytes were cut off by log recovery"
+            f"the last {lost} bytes were therefore removed by log recovery"
         )
         if not is_last or sound_batch_follows(segment.file(), position, size):
             note += f" and kept as {segment.keep_tail(position)}"

@@ -65,7 +65,7 @@ def fitting(
         else:
             count, epoch = count + 1, following
     if reason:
-        kept = f"The segments in {path} (count: {len(bases) - count}), from offset {bases[count]} on"
+        kept = f"The segments set aside earlier in {path} (count: {len(bases) - count}), from offset {bases[count]} on"
         notes.append(f"{kept}, were not restored to the log and remain *.damaged files: {reason}")
     return bases[:count]
 

@@ -30,8 +30,8 @@ Rest = Callable[[int], None]
 class DamagedExport(DiskFault):
     def __init__(self, path: str, start_offset: int, position: int, damage: str) -> None:
         hint = (
-            "A damaged replica is copied again from an in-sync replica. If no other replica is in sync, delete the "
-            "segment's records with `logctl topic trim`"
+            "The broker automatically copies a damaged replica again from an in-sync replica. If no other replica is "
+            "in sync, delete the damaged segment's records with `logctl topic trim`"
         )
         super().__init__("Checking", path, EIO, hint, f"{damage} at position {position}")
         self.start_offset = start_offset

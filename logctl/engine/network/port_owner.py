@@ -33,7 +33,7 @@ def free_port(wanted: int) -> int:
                 _reserve(probe)
             return int(probe.getsockname()[1])
     raise OperationFailed(
-        "there is no free port on 127.0.0.1", "to free a port, stop a program that listens on 127.0.0.1"
+        "there is no free port on 127.0.0.1", "stop programs that hold many local ports; `ss -tanp` lists them"
     )
 
 

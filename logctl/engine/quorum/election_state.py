@@ -61,7 +61,7 @@ def decode_state(data: bytes) -> ElectionState:
 def _number(fields: dict[str, Any], name: str) -> int:
     value = fields.get(name)
     if type(value) is not int or not -1 <= value < 2**31:
-        raise DamagedState(f"{name} is not a 32-bit integer")
+        raise DamagedState(f"{name} is not an integer from -1 to {2**31 - 1}")
     return value
 
 

@@ -354,8 +354,8 @@ class RaftNode:
         log_line = f"joins quorum epoch {self.epoch}, whose leader is unknown"
         if leader == self.node_id:
             log_line = (
-                f"joins quorum epoch {self.epoch}, of which it is reported to be the leader: its log directory was "
-                "lost, or another node runs with this node.id; in the latter case, stop one of the two nodes"
+                f"has no record of leading quorum epoch {self.epoch}, but node {source} names it as the leader: either "
+                "its log directory was lost, or another node runs with this node.id and one of the two must be stopped"
             )
         self._become(UnattachedState(self._election_deadline(now_ms)), log_line)
 

@@ -37,7 +37,10 @@ def main(arguments: list[str] | None = None) -> int:
     parser = argparse.ArgumentParser(prog="python -m logctl.engine.simulation", description=__doc__)
     parser.add_argument("--seed", type=int, required=True, help="random seed; the same seed repeats a simulation")
     parser.add_argument(
-        "--events", type=int, default=EVENTS, help=f"number of random events in a single-node run (default: {EVENTS})"
+        "--events",
+        type=int,
+        default=EVENTS,
+        help=f"number of random events, such as crashes, to inject into a single simulated node (default: {EVENTS})",
     )
     parser.add_argument("--nodes", type=int, default=1, help="number of nodes to simulate (default: 1)")
     parser.add_argument(
@@ -50,7 +53,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--storage", action="store_true", help="simulate compaction, retention and replica moves")
     parser.add_argument("--transactions", action="store_true", help="simulate transactions (implies --storage)")
     parser.add_argument("--tiering", action="store_true", help="simulate tiered storage with a failing object store")
-    parser.add_argument("--last", type=int, default=0, help="print only this many final lines of the event trace")
+    parser.add_argument("--last", type=int, default=0, help="print only this many final lines of the simulation trace")
     given = parser.parse_args(arguments)
     world = new_world(
         given.seed, given.nodes, storage=given.storage, transactions=given.transactions, tiering=given.tiering

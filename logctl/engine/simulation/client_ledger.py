@@ -129,7 +129,8 @@ class ClientLedger:
             other = mine.setdefault(offset, value)
             ensure(
                 other == value,
-                f"acknowledged: {self.name_of(partition)} gave offset {offset} to two records, {other} and {value}",
+                f"acknowledged: {self.name_of(partition)} assigned offset {offset} to two records, with the values "
+                f"{other} and {value}",
             )
         self._as_shown(partition, list(enumerate(values, base_offset)), remember=False)
 
@@ -152,8 +153,8 @@ class ClientLedger:
             other = mine.setdefault(offset, value) if remember else mine.get(offset, value)
             ensure(
                 other == value,
-                f"shown: a consumer read record {other} at offset {offset} of {self.name_of(partition)}, which now "
-                f"holds record {value}",
+                f"shown: a consumer read the value {other} at offset {offset} of {self.name_of(partition)}, which now "
+                f"holds the value {value}",
             )
 
     def new_producer(self, producer_id: int) -> None:
@@ -196,7 +197,7 @@ class ClientLedger:
         for topic in self.topics.values():
             for number in range(topic.partitions):
                 replica = broker.replicas.get(topic.name, number)
-                ensure(replica is not None, f"metadata: partition {topic.name}-{number} has no log")
+                ensure(replica is not None, f"metadata: after a restart, partition {topic.name}-{number} has no log")
                 self.check_log((topic.topic_id, number), replica)
 
     def _check_topics(self, image: Any) -> None:
@@ -230,7 +231,7 @@ class ClientLedger:
             value = configs.get(name, "")
             ensure(
                 value in acceptable,
-                f"metadata: config {name} of topic {topic.name} is {value!r}, not one of {acceptable}",
+                f"metadata: config {name} of topic {topic.name} is {value!r}; clients expect one of {acceptable}",
             )
             topic.configs[name] = {value}
 
@@ -250,9 +251,9 @@ class ClientLedger:
             f"deleted: {name} begins at offset {start}, but deletion was requested only below offset {cut}",
         )
         twice = [value for value, count in Counter(value for _, value in records).items() if count > 1]
-        ensure(not twice, f"once: partition {name} holds records {twice} more than once")
+        ensure(not twice, f"once: partition {name} holds the record values {twice} more than once")
         unknown = {value for _, value in records} - self.sent.get(partition, set())
-        ensure(not unknown, f"known: {name} holds records {unknown}, which no producer sent")
+        ensure(not unknown, f"known: {name} holds the record values {unknown}, which no producer sent")
         if self.is_lossy(partition):
             return
         gone = self.cut_at_least.get(partition, 0)
@@ -270,7 +271,7 @@ class ClientLedger:
                 there = found.get(offset)
                 ensure(
                     there == value or offset < start,
-                    f"{invariant}: offset {offset} of {name} held record {value}, but now holds {there} (log end "
+                    f"{invariant}: offset {offset} of {name} held the value {value}, but now holds {there} (log end "
                     f"offset {end})",
                 )
         shown_end = self.shown_end.get(partition, 0)
@@ -290,7 +291,10 @@ def read_all(log: Any) -> list[tuple[int, int]]:
     position = log.start_offset
     while position < log.end_offset:
         found = log.read(position, 1 << 16, log.end_offset, True)
-        ensure(found.file is not None and found.length > 0, f"dense: {log.name} cannot be read at offset {position}")
+        ensure(
+            found.file is not None and found.length > 0,
+            f"dense: a read of {log.name} at offset {position}, below the log end offset, returned no records",
+        )
         for batch in iter_batches(memoryview(found.file.pread(found.length, found.position))):
             records += [(one.offset, int(one.value or b"-1")) for one in iter_records(batch) if one.offset >= position]
         position = records[-1][0] + 1

@@ -287,7 +287,8 @@ class SimulatedCluster:
         if not late:
             self._last_comparison()
         elif self.time() > self._deadline_s:
-            self.fail(InvariantViolation(f"liveness: no fault was injected for {_RECOVERY_S:.0f} s, but {late}"))
+            quiet = f"the simulation injected no fault for {_RECOVERY_S:.0f} s"
+            self.fail(InvariantViolation(f"liveness: {quiet}, but {late}"))
         else:
             self.loop.call_later(0.1, self._watch_recovery)
 

@@ -293,7 +293,7 @@ class ClusterInvariants:
             value = configs.get(name, "")
             ensure(
                 value in acceptable,
-                f"admin: config {name} of topic {topic.name} is {value!r}, not one of {sorted(acceptable)}",
+                f"admin: config {name} of topic {topic.name} is {value!r}; clients expect one of {sorted(acceptable)}",
             )
 
     # Partitions.

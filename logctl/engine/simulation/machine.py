@@ -100,7 +100,7 @@ class Machine:
         if self.node_id not in voters:
             given |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{address}:9092"}
         given |= self._world.settings
-        self._note("settings", f"pace {self._pace} skew {self._skew_ms} ms, {given['log.dirs']}")
+        self._note("settings", f"clock rate {self._pace}, clock skew {self._skew_ms} ms, log.dirs={given['log.dirs']}")
         return Settings.of(ConfigFileEntry(name, text, "simulation") for name, text in given.items())
 
     def _format(self) -> None:
@@ -170,7 +170,7 @@ class Machine:
         except (LogctlError, DiskFault) as refusal:
             if not self.faulty:
                 self._world.fail(
-                    InvariantViolation(f"start: no disk fault is active, but {self.name} refuses to start: {refusal}")
+                    InvariantViolation(f"start: {self.name} refuses to start on a healthy simulated disk: {refusal}")
                 )
                 return
             self._note("cannot start", str(refusal))
@@ -204,7 +204,7 @@ class Machine:
     def _compare(self, node: SimulatedNode) -> None:
         """Compare the open logs with the ledger."""
         if node.has_failed_dir:
-            ensure(self.faulty, f"start: no disk fault is active, but a log directory of {self.name} is offline")
+            ensure(self.faulty, f"start: a log directory of {self.name} is offline on a healthy simulated disk")
             return
         if self.faulty:
             return  # logs that are not open yet may fail to open
@@ -214,7 +214,11 @@ class Machine:
             after = node.state(groups=False)[what]
             for where in sorted(before.keys() & after.keys(), key=str):
                 was, now = before[where], after[where]
-                ensure(was == now, f"replay: {what} of {where} were {was}, and are {now} after the restart")
+                ensure(
+                    was == now,
+                    f"replay: a restart changed the state of the {what} of {where} from {was} to {now} (per producer "
+                    "id: epoch, latest batches, start of the open transaction)",
+                )
         ends = " ".join(f"{one.topic}-{one.partition}:{one.log.end_offset}" for one in node.broker.replicas)
         self._note("holds", ends)
 
@@ -299,7 +303,7 @@ class Machine:
         """The process has ended during a change to its disk."""
         survivor = self.disk.survivor()
         power = survivor is not self.disk
-        self._note("power failed" if power else "node killed", "while the simulated node was modifying its files")
+        self._note("power failed" if power else "node killed", "during a file change (injected fault)")
         self.disk = survivor
         self._live = {}
         self._end(power=power)

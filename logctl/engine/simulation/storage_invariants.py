@@ -100,8 +100,8 @@ class StorageLedger(ClientLedger):
             age_ms = self.now_ms - record.timestamp
             ensure(
                 record.offset >= log.start_offset or (config.deletes and 0 <= config.retention_ms < age_ms),
-                f"early: {log.name} begins at offset {log.start_offset}, so offset {record.offset} was deleted too "
-                f"early, at the age of {age_ms} ms",
+                f"early: {log.name} begins at offset {log.start_offset}, so offset {record.offset} was deleted at the "
+                f"age of {age_ms} ms, which the topic's retention settings do not allow",
             )
         committed.start_offset = log.start_offset
 
@@ -124,7 +124,7 @@ class StorageLedger(ClientLedger):
             )
             ensure(found.get(record.offset, record) == record, f"unchanged: the committed record at {where} changed")
             if record.offset not in found:
-                ensure(log.config.compacts, f"dense: {where} is missing")
+                ensure(log.config.compacts, f"dense: {where} is missing, although the log is not compacted")
                 lag_ms, age_ms = log.config.min_compaction_lag_ms, self.now_ms - record.timestamp
                 ensure(
                     not lag_ms or age_ms >= lag_ms,
@@ -134,8 +134,7 @@ class StorageLedger(ClientLedger):
         wrong = sorted(record.offset for _, record in replayed.items() ^ _table(expected).items())
         ensure(
             not wrong,
-            f"table: in {log.path}, the latest record of some keys is not the latest record written; see offsets "
-            f"{wrong}",
+            f"table: {log.path} has lost the latest record of some keys; see offsets {wrong}",
         )
 
 
@@ -180,7 +179,8 @@ def number_of(record: Record) -> int:
 
 def _check_end(log: Log, end: int) -> None:
     ensure(
-        log.end_offset >= end, f"offsets: {log.name} ends at offset {log.end_offset}, below the committed offset {end}"
+        log.end_offset >= end,
+        f"offsets: {log.name} ends at offset {log.end_offset}, below its earlier high watermark {end}",
     )
 
 

@@ -178,7 +178,7 @@ class TieringSimulation(TransactionSimulation):
                 self.fail(
                     InvariantViolation(
                         f"idle: node {node_id} ran its periodic tasks {ticks} times in {_IDLE_S:.0f} s without client "
-                        "traffic",
+                        f"traffic; the limit is {_IDLE_TICKS}",
                     ),
                 )
         self._compare_producers()
@@ -194,7 +194,8 @@ class TieringSimulation(TransactionSimulation):
                 states = {key: (one.epoch, one.batches[-1][:3]) for key, one in log.producers.items() if one.batches}
                 ensure(
                     first.setdefault(replica.topic_id, states) == states,
-                    f"producers: the replicas of {log.name} differ in producer state; one replica has {states}",
+                    f"producers: the replicas of {log.name} differ in producer state; one replica has {states} (per "
+                    "producer id: epoch, latest batch)",
                 )
 
 

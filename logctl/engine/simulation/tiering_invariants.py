@@ -184,7 +184,8 @@ class TieringLedger(TransactionLedger):
                 *_, record = iter_records(batch)
                 ensure(
                     committed.records[record.offset] == record,
-                    f"readable: the batch fetched at {where} does not end with the record committed at its last offset",
+                    f"readable: the last record of the batch fetched at {where} differs from the record that the "
+                    "leader committed",
                 )
             offset = header.last_offset + 1
         return offset
@@ -211,7 +212,7 @@ class TieringLedger(TransactionLedger):
         if not replica.is_leader:
             return ""
         if remote_end < bases[-1] and not log.config.remote_log_copy_disable:
-            return f"{log.name} is uploaded only up to offset {remote_end}; expected offset {bases[-1]}"
+            return f"{log.name} is in remote storage only up to offset {remote_end}; expected offset {bases[-1]}"
         if known.finished and known.finished[0].end_offset <= log.start_offset:
             return (
                 f"remote segment {key_of(known.finished[0], '')} still exists below the start offset {log.start_offset}"
@@ -227,10 +228,8 @@ class TieringLedger(TransactionLedger):
             if known.deleting:
                 return f"the deletion of segment {key_of(next(iter(known.deleting.values())), '')} is not finished"
             if segments and (name is None or not is_tiered(image.topic_configs(name))):
-                return f"remote segment {key_of(segments[0], '')} still exists, but its topic is deleted or not tiered"
+                return f"remote segment {key_of(segments[0], '')} of a deleted or no longer tiered topic still exists"
             listed.update(key_of(segment, "") for segment in segments)
         listed.update(stem for stem, jobs in self.bucket.late.items() if not jobs.loop.alive)
-        return next(
-            (f"object {key} belongs to no remote segment" for key in self.bucket.objects if stem_of(key) not in listed),
-            "",
-        )
+        orphans = (key for key in self.bucket.objects if stem_of(key) not in listed)
+        return next((f"object {key}, which belongs to no remote segment, was not deleted" for key in orphans), "")

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 COMMIT: Final = "commit"
 ABORT: Final = "abort"
 _ANSWER: Final = "the response to EndTxn"
-_OFFSETS: Final = "the committed offset in the response to OffsetFetch"
+_OFFSETS: Final = "the consumer group's offset in the response to OffsetFetch"
 _LATE_REQUEST_MS: Final = 10_000
 """A request without a response may still be handled for so long, by a node that was suspended."""
 
@@ -68,7 +68,7 @@ class ExpectedTransaction:
 
     def __str__(self) -> str:
         return (
-            f"transaction {self.number} of {self.transactional_id} "
+            f"transaction {self.number} of transactional id {self.transactional_id} "
             f"(producer id {self.producer.producer_id}, epoch {self.producer.epoch})"
         )
 
@@ -112,7 +112,7 @@ class TransactionLedger(StorageLedger):
 
     def granted(self, instance: str, producer: ProducerEpoch) -> None:
         other = self._instances.setdefault(producer, instance)
-        ensure(other == instance, f"zombie: producers {other} and {instance} got the same id and epoch, {producer}")
+        ensure(other == instance, f"zombie: producer instances {other} and {instance} both got {producer}")
         newest = self._newest_epochs.get(producer.producer_id, -1)
         self._newest_epochs[producer.producer_id] = max(newest, producer.epoch)
 
@@ -139,8 +139,8 @@ class TransactionLedger(StorageLedger):
         """A stable offset is that of transaction `number`, or 0. `least`: `last_committed` when it was requested."""
         ensure(
             number >= least,
-            f"atomic: group {group} has the offset committed by transaction {number}, but the later transaction "
-            f"{least} is committed",
+            f"atomic: group {group} still has the offset from transaction {number}, though transaction {least} has "
+            "committed a later offset for the group",
         )
         if number:
             self._decide(self.transactions[number], COMMIT, _OFFSETS)
@@ -154,7 +154,7 @@ class TransactionLedger(StorageLedger):
         self._read[place] = kept  # the leader may have ended before its marker could be noted
         ensure(
             not kept or transaction.requested == COMMIT or transaction.is_unprotected,
-            f"aborted read: {self._name(place)} was read, but {transaction} has not requested a commit",
+            f"aborted read: a read_committed consumer read {self._name(place)}, but {transaction} is open or aborted",
         )
 
     def start_offset(self, partition: Partition) -> int:

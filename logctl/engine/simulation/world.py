@@ -257,7 +257,8 @@ class SimulatedNodeWorld:
             self._process_ended()
         except (LogctlError, DiskFault) as refusal:
             if not self._faulty:
-                raise InvariantViolation(f"start: the node refuses to start on a good disk: {refusal}") from refusal
+                message = f"start: no injected disk fault is active, but the simulated node refuses to start: {refusal}"
+                raise InvariantViolation(message) from refusal
             self.trace.note("node", "cannot start", str(refusal))
             self._ended()
         except BaseException as problem:
@@ -265,7 +266,8 @@ class SimulatedNodeWorld:
 
     def _compare(self, node: SimulatedNode) -> None:
         if node.has_failed_dir:
-            ensure(self._faulty, "start: no disk fault is active, but a log directory is offline")
+            message = "start: no injected disk fault is active, but a log directory of the simulated node is offline"
+            ensure(self._faulty, message)
             return
         self.ledger.check(node.broker)
         live, self._live = self._live, {}
@@ -318,7 +320,7 @@ class SimulatedNodeWorld:
         survivor = self.disk.survivor()
         with_power = survivor is self.disk
         self.trace.note(
-            "world", "node killed" if with_power else "power failed", "while the simulated node was modifying its files"
+            "world", "node killed" if with_power else "power failed", "during a file change (injected fault)"
         )
         self.disk = survivor if with_power else self._without_power(survivor)
         self._live = {}
@@ -335,7 +337,7 @@ class SimulatedNodeWorld:
         self._heal()
         self.loop.call_later(self.random.uniform(0.001, 0.1), self.start)
         if not self.recovering and self.random.random() < 0.1:
-            self.trace.note("world", "the simulation will deliberately crash its node again soon")
+            self.trace.note("world", "another crash of the simulated node will be injected soon")
             self.disk.end_after(self.random.randint(0, 40), power=self.random.random() < 0.5)
 
     # Recovery and the final checks.
@@ -362,7 +364,8 @@ class SimulatedNodeWorld:
         if self.time() > self._deadline_s:
             self._fail(
                 InvariantViolation(
-                    f"liveness: no fault for {_RECOVERY_S:.0f} s, but clients {late or busy} made no progress"
+                    f"liveness: the simulation injected no fault for {_RECOVERY_S:.0f} s, "
+                    f"but clients {late or busy} made no progress"
                 )
             )
             return

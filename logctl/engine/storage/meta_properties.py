@@ -166,7 +166,8 @@ def parse_controllers(text: str, listener: str) -> VoterSet:
         match = re.fullmatch(r"(\d{1,9})@(.+):(\d{1,5}):([A-Za-z0-9_-]{22})", item, re.ASCII)
         if match is None:
             raise UsageError(
-                f"the initial controller {item!r} does not have the form ID@HOST:PORT:DIRECTORY",
+                f"the initial controller {item!r} does not have the form ID@HOST:PORT:DIRECTORY, "
+                "where DIRECTORY is a directory id",
                 "in ID@HOST:PORT:DIRECTORY, DIRECTORY is the controller's 22-character directory.id",
             )
         node_id, host, port, directory = match.groups()

@@ -109,8 +109,8 @@ def check_tree(schema: Any, pointer: str, draft: JsonDraft, checked: set[int], i
         ids = [str(schema.get(keyword, "")) for keyword in ("$id", "id")]
         id_length += sum(len(text) for text in ids if not text.startswith("#"))
     if id_length > MAX_ID_LENGTH:
-        problem = f"the ids of this subschema and its enclosing schemas together exceed {MAX_ID_LENGTH} characters"
-        raise invalid_at(pointer, problem)
+        ids_named = "the $id values of this subschema and its enclosing schemas"
+        raise invalid_at(pointer, f"{ids_named} together exceed {MAX_ID_LENGTH} characters")
     if len(checked) > MAX_SUBSCHEMAS:
         raise invalid_at(pointer, f"the schema has more than {MAX_SUBSCHEMAS} subschemas")
     for keyword, key, inner in draft.subschemas(schema):

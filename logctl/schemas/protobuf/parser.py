@@ -88,7 +88,8 @@ def _decode(text: str) -> FileDescriptorProto:
     if not file.ListFields():
         raise InvalidSchema("line 1: the schema is neither .proto text nor a FileDescriptorProto in base64")
     if file.syntax not in ("", "proto2", "proto3"):
-        raise InvalidSchema(f"the Protobuf schema has the syntax {shortened(str(file.syntax))}; use proto2 or proto3")
+        syntax = shortened(str(file.syntax))
+        raise InvalidSchema(f'the Protobuf schema has the unsupported syntax "{syntax}"; use proto2 or proto3')
     if any(len(name) > 2 * MAX_NAME_LENGTH for name, _ in messages_of(file)):
         problem = f"the fully qualified name of a Protobuf message is longer than {MAX_NAME_LENGTH} characters"
         raise InvalidSchema(f"in the Protobuf descriptor: {problem}")

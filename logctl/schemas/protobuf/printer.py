@@ -120,7 +120,7 @@ class ProtoPrinter:
         for field in declaring:
             if field.type_name not in positions:
                 raise InvalidSchema(
-                    f"the field {field.name} has the type of another map or group: {field.type_name}; "
+                    f"the field {field.name} has the type of another map field or Protobuf group: {field.type_name}; "
                     "in a Protobuf file descriptor, each map or group field needs its own nested type"
                 )
         return [positions.pop(field.type_name) for field in declaring]

@@ -96,7 +96,7 @@ def from_endpoint(url: str, client_id: str, secret: Secret, scope: str, truststo
     if isinstance(endpoint, str):
         return lambda: _from_file(endpoint)
     if not client_id or not secret:
-        hint = "set sasl.oauthbearer.client.credentials.client.id and .client.secret"
+        hint = "set sasl.oauthbearer.client.credentials.client.id and sasl.oauthbearer.client.credentials.client.secret"
         raise UsageError(f"{ENDPOINT} needs a client id and its secret", hint)
     form = urlencode({"grant_type": "client_credentials"} | ({"scope": scope} if scope else {})).encode()
 

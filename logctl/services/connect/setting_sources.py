@@ -38,7 +38,9 @@ def _of_flag(pair: str, embedded: FindSecrets) -> tuple[str, str]:
     if not (name and equals):
         raise UsageError("-c: a worker setting must have the form name=value")
     if _holds_secret(name, value, embedded):
-        source = f"give the secret's source ({WAYS})" if is_secret_setting(name) else "use a config provider"
+        source = (
+            f"give the secret's source ({WAYS})" if is_secret_setting(name) else "use a config provider for the secret"
+        )
         raise UsageError(
             f"-c {name}: a secret on the command line can be seen by every user of this machine",
             f"{source}, or put the setting in a --config file",

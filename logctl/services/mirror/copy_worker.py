@@ -129,7 +129,7 @@ class CopyWorker:
         partitions = _owned(published, assignment)
         copier.start(partitions, self._first_positions(target, lifetime), lifetime)
         self.started, self.error = assignment, None
-        share = f"on this mirror instance (slot {assignment.slot}; instances in total: {len(assignment.members)})"
+        share = f"on this mirror instance (number {assignment.slot}; instances in total: {len(assignment.members)})"
         self._service.log("copy", f"Copying {len(partitions)} of {len(published.copied())} partitions {share}")
         seen = None
         while not lifetime.cancelled and self._assignment() is assignment:

@@ -60,8 +60,8 @@ def truncated(partition: TopicPartition, position: CopyPosition, end_offset: int
     return PartitionStop(
         StopCause.SOURCE_TRUNCATED,
         f"{_named(partition)} was truncated on the source and has lost {lost}",
-        f"{_resume(partition)} to continue at offset {end_offset}; the target cluster keeps the records that the "
-        "source cluster lost",
+        f"{_resume(partition)} to continue copying at source offset {end_offset}; the target cluster keeps the "
+        "records that the source cluster lost",
         _diverged(position, end_offset, is_exact=is_exact),
     )
 
@@ -72,8 +72,8 @@ def replaced(partition: TopicPartition, position: CopyPosition, offset: int) -> 
         StopCause.SOURCE_TRUNCATED,
         f"{_named(partition)} on the source no longer has the records that the mirror read, for example after a "
         f"restore from a backup; the logs diverge at or before offset {offset}",
-        f"{_resume(partition)} to continue at offset {offset}, skipping any records that the source has rewritten at "
-        "lower offsets; for a complete copy, delete the target topic first",
+        f"{_resume(partition)} to continue copying at source offset {offset}, skipping any new records that "
+        "replaced the old ones below that offset; for a complete copy, delete the target topic first",
         _diverged(position, offset, is_exact=False),
     )
 

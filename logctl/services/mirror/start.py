@@ -105,7 +105,7 @@ def resolve_definition(
 def refuse_other_mirror(stored: MirrorDefinition, wanted: MirrorDefinition) -> None:
     """The stored positions hold only for one source and one naming of the copies. Raises UsageError."""
     name = stored.name
-    other_name = f"choose another name with --mirror, or delete the mirror's state with `logctl mirror delete {name}`"
+    other_name = f"choose another mirror name with --mirror, or delete the old mirror: `logctl mirror delete {name}`"
     if stored.source_cluster_id != wanted.source_cluster_id:
         raise UsageError(
             f"mirror {name} copies from cluster {stored.source_cluster_id} ({stored.source}), but {wanted.source} is "

@@ -164,7 +164,7 @@ class MirrorSupervisor:
                     logged = error.message
                     self._service.log("waiting", f"Waiting for the source or the target cluster: {logged}")
             self._lifetime.pause(_RETRY_S)
-        raise Cancelled(f"mirror {self._mirror} was stopped while it waited for a cluster")
+        raise Cancelled(f"mirror {self._mirror} was stopped while it waited for the source or the target cluster")
 
     def _define(self) -> None:
         requested, expected_id = self._settings.requested, self._settings.source.expected_cluster_id
@@ -181,12 +181,12 @@ class MirrorSupervisor:
         if self._definition != control.definition:
             ControlWriter(self._target, self._mirror).write_definition(self._definition, deadline)
             if control.definition is not None and (changes := definition_changes(control.definition, self._definition)):
-                self._service.log("definition", f"All instances of mirror {self._mirror} now use {changes}")
+                self._service.log("definition", f"All instances of mirror {self._mirror} use new options: {changes}")
         if self._definition.reverses is not None:
             earlier = self._definition.reverses
             message = (
-                f"Mirror {self._mirror} copies in the opposite direction of mirror {earlier}, "
-                f"starting at the offsets where {earlier} ended"
+                f"Mirror {self._mirror} copies in the opposite direction of the mirror named {earlier}, "
+                "starting at the offsets where that mirror ended"
             )
             self._service.log("definition", message)
 
@@ -299,7 +299,7 @@ class MirrorSupervisor:
             self._error = None
         except LogctlError as error:
             if isinstance(error, RecordsLost):
-                hint = f"remove the rest of the mirror's state with `logctl mirror delete {self._mirror}`"
+                hint = f"remove the mirror's incomplete state with `logctl mirror delete {self._mirror}`"
                 raise OperationFailed(error.message, error.hint or hint) from None
             self._error, self._status_due = error, Deadline(_RETRY_S)
         if self._lifetime.cancelled or self._shared.control.phase.is_failed_over:
@@ -358,7 +358,7 @@ class MirrorSupervisor:
 
     def _report_problem(self) -> None:
         """The gravest problem goes to `service list` and to the log."""
-        progress, waits = self._worker.progress(), "the mirror retries automatically"
+        progress, waits = self._worker.progress(), "the mirror retries the failed operation automatically"
         sides = {"source": progress.source_away, "target": progress.target_away}
         found = [
             Problem(f"the {side} cluster does not answer: {cause}", waits) for side, cause in sides.items() if cause

@@ -36,7 +36,7 @@ def _at_end(part: CopiedPartition, end: int) -> CopyPosition:
 
 
 def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionStop:
-    or_else = "" if part.position.target_offset else ", or delete that producer's records"
+    or_else = "" if part.position.target_offset else ", or instead delete that producer's records"
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
         f"{part.target_name} has records that the mirror did not write, the first at offset {offset}",
@@ -49,8 +49,9 @@ def foreign_records(part: CopiedPartition, offset: int, end: int) -> PartitionSt
 def foreign_transaction(part: CopiedPartition, offset: int) -> PartitionStop:
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
-        f"{part.target_name} has an open transaction of another producer, with a record at offset {offset}",
-        "stop the other producer that writes to the target topic; copying continues if its transaction is aborted",
+        f"{part.target_name} has an open transaction that is not the mirror's, with a record at offset {offset}",
+        "stop the other producer that writes to the target topic; "
+        "the mirror continues copying if that producer's open transaction is aborted",
     )
 
 
@@ -61,7 +62,8 @@ def target_truncated(part: CopiedPartition, end: int) -> PartitionStop:
     return PartitionStop(
         StopCause.TARGET_TRUNCATED,
         f"{part.target_name} has lost copied records: the mirror had written up to offset {copied_to}, and {detail}",
-        f"run {_resume(part)} to continue without the lost records; for a complete copy, delete the target topic first",
+        f"run {_resume(part)} to continue without the copied records that the target cluster lost; "
+        "for a complete copy, delete the target topic first",
         _at_end(part, end)._replace(source_only=lost),
     )
 

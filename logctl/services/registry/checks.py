@@ -95,7 +95,7 @@ def stored_forms(sources: Sequence[UnparsedSchema]) -> list[TextDigests | None]:
 def problems(level: str, new: UnparsedSchema, earlier: Sequence[tuple[int, UnparsedSchema]]) -> list[str]:
     """Why the new schema is not compatible; empty if it is."""
     old = [
-        (number, _valid(source, f"Compatibility with the subject's version {number} cannot be checked"))
+        (number, _valid(source, f"Cannot check compatibility, because the subject's version {number} is invalid"))
         for number, source in earlier
     ]
     found = incompatibilities(level, _valid(new, "Invalid schema"), old)

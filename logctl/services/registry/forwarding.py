@@ -27,7 +27,7 @@ _STATUS_TIMEOUT_S: Final = 1.5
 _POSITION: Final = "X-Logctl-Position"
 """In the response to a forwarded request: the position in the topic that includes the change."""
 _OTHER_REGISTRY: Final = (
-    "The URL of this registry's leader points to a different registry; give each instance its own --advertised-url"
+    "The URL of this registry's leader points to an unrelated registry; give each instance its own --advertised-url"
 )
 _TRY_AGAIN: Final = 421
 """The status for a forwarded request that was not carried out."""
@@ -162,7 +162,7 @@ class Forwarder:
             message = f"The schema registry's leader at {writer} responded: {answer.decode(errors='replace')}"
             raise Retriable(Code.FORWARDING_FAILED, message)
         if status not in _WITHOUT_POSITION and _POSITION not in sent.headers:
-            raise _unanswered(request, writer, "the program at that address is not an instance of this registry")
+            raise _unanswered(request, writer, "the response came from a program other than this registry")
         return web.Response(status=status, body=answer, headers={"Content-Type": MEDIA_TYPE}), int(position)
 
     def _client(self) -> aiohttp.ClientSession:

@@ -172,7 +172,7 @@ def _check_value(key: Key, value: dict[str, Any]) -> None:
     if key.keytype == "DELETE_SUBJECT" and not is_number(value.get("version")):
         raise UnusableRecord("its value has no version")
     if key.keytype == "MODE" and not isinstance(value.get("mode"), str):
-        raise UnusableRecord("its value has no mode")
+        raise UnusableRecord("it is a MODE record whose value has no mode field")
     if key.keytype == "CONFIG" and value.get("compatibilityLevel") not in (None, *LEVELS):
         raise UnusableRecord("its compatibility level is unknown")
     if key == WRITERS_LEVEL and value.get("compatibilityLevel") not in LEVELS:

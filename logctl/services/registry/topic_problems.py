@@ -34,8 +34,9 @@ def check_content(state: RegistryState, topic: str, start_offset: int, skipped: 
             f"topic {topic}, start the registry, and run `logctl schema import DIR`",
         )
     return (
-        f"Topic {topic} starts at offset {start_offset}. Unless the topic was compacted while another registry used "
-        "it, the topic was trimmed and schemas are missing: restore the schemas with `logctl schema import DIR`. "
+        f"Topic {topic} starts at offset {start_offset}. If the topic was trimmed, schemas are missing: restore the "
+        "schemas with `logctl schema import DIR`. If it was only compacted before logctl's registry first used it, "
+        "nothing is missing. "
         f"New schema ids start at {state.highest_id + 1}"
     )
 

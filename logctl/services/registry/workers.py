@@ -103,7 +103,8 @@ class _Worker:
         if exit_code == -signal.SIGALRM:
             message = f"Parsing or comparing the schema took longer than the limit of {timeout_s:g} s"
             return RegistryError(Code.INVALID_SCHEMA, message)
-        return RegistryError(Code.STORE_FAILED, f"The process that parses schemas ended with exit code {exit_code}")
+        message = f"The schema registry's process that parses schemas ended with exit code {exit_code}"
+        return RegistryError(Code.STORE_FAILED, message)
 
     def stop(self) -> int:
         process, self.process = self.process, None

@@ -108,8 +108,8 @@ def checkpoint_of(offsets: Mapping[TopicPartition, CommittedOffset]) -> QueryChe
         head = documents[min(documents)]
         if head["version"] > VERSION:
             raise NewerCheckpoint(
-                f"the metadata of the committed offsets has format version {head['version']}, but this logctl reads "
-                f"version {VERSION}"
+                f"the query's checkpoint in its committed offsets has format version {head['version']}, "
+                f"but this logctl reads version {VERSION}"
             )
         partitions = {
             partition: PartitionProgress(*(int(document[name]) for name in PartitionProgress._fields))

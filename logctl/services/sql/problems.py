@@ -16,7 +16,7 @@ from logctl.sql.status import skip_advice
 
 GRANT_ADVICE: Final = "grant the SQL service's Kafka user the missing ACL with `logctl acl grant`"
 _RETRIED: Final = "the SQL service retries the query automatically"
-_LINES: Final = re.compile(r"^(?:line \d+|\d+ records of lines \d+ to \d+): ")
+_LINES: Final = re.compile(r"^(?:line \d+|\d+ records of input lines \d+ to \d+): ")
 """The producer's numbers for the records of a step, which mean nothing to the operator."""
 _REFUSED_TOPIC: Final = re.compile(r"([\w.-]+): TOPIC_AUTHORIZATION_FAILED")
 
@@ -88,13 +88,14 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
         return QueryProblem(
             f"topic {sink} refuses a result whose ROWTIME differs from the broker's clock by more than "
             f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
-            f"if the result's ROWTIME is wrong, {skip_advice(query.id)}. If it is right, raise the timestamp limit: "
-            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS`; a ROWTIME in the future closes "
-            "the query's current windows",
+            f"if the refused result's ROWTIME is wrong, {skip_advice(query.id)}. "
+            "If it is right, raise the topic's timestamp limit: "
+            f"`logctl topic alter {sink} --config message.timestamp.after.max.ms=MS`; the query then continues, "
+            "but a ROWTIME in the future closes the query's current windows",
         )
     if error.kafka_name == "INVALID_RECORD":
         return QueryProblem(
-            f"topic {sink} refuses a result: {message}",
+            f"topic {sink} refuses a result of the query: {message}",
             f"if the query's results have no key, run `logctl topic alter {sink} --config cleanup.policy=delete`",
         )
     if isinstance(error, ProducerFenced):

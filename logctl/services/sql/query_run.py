@@ -97,7 +97,7 @@ class QueryRun:
         partitions = input_partitions(self._cluster, self._query, self._deadline())
         self._store = store = QueryStore(self._folder, memory_bytes)
         if store.damage is not None:
-            announce(None, f"the local state database is damaged, and was moved aside: {store.damage}")
+            announce(None, f"the query's local state database is damaged, and was moved aside: {store.damage}")
         self._committer = QueryCommitter(self._cluster, self._query, self._lifetime, store.outbox.records_count)
         committed, local = self._committer.read_checkpoint(partitions), store.found_checkpoint()
         outbox = None if local is None else store.outbox.read(local.token)

@@ -104,7 +104,7 @@ def _check(parts: QueryEngineParts, checkpoint: QueryCheckpoint, counts: Counter
         [topic] = replayed_topics(parts.plan, "TABLE")
         raise _impossible(
             f"the state had {wanted.table_rows:,} rows of topic {topic}, and compaction or retention has left "
-            f"{found.table_rows:,} rows below the query's committed offsets"
+            f"{found.table_rows:,} rows in the part of the topic that the query had read"
         )
     if found != wanted:
         raise _impossible(

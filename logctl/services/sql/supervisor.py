@@ -168,7 +168,7 @@ class QuerySupervisor:
         self._election = before._replace(error=result.error) if result.leader is None else result
         if self._election.leader != before.leader:
             leader = "This instance" if result.leader == self._instance else f"Instance {result.leader}"
-            self._service.log("leader", f"{leader} is elected to run all continuous queries")
+            self._service.log("leader", f"{leader} is elected to run all continuous queries of the SQL service")
             self._changed.set()
 
     def is_leader(self) -> bool:

@@ -75,7 +75,7 @@ class FlinkQuestion:
         columns = self._describe(lowered)
         tree = self._qualified(lowered)
         if len(tree.selects) != len(columns):
-            raise unsupported("a select list that cannot be expanded into its result columns")
+            raise unsupported("a select list whose wildcards cannot be expanded into single columns")
         used: dict[str, set[str]] = {name: set() for name in lowered}
         for scope in traverse_scope(tree):
             for column in scope.columns:
@@ -176,7 +176,7 @@ def _check_field(column: str, spellings: FieldSpellings) -> None:
     if len(seen) > 1 or (not seen and spellings.seen(re.sub(r"_\d+$", "", column))):
         raise unsupported(
             f"the column {column}, whose field in the record value has a name that is ambiguous in SQL "
-            "(such as id beside ID, or _key),"
+            "(it differs from another field's name only by case, or is reserved, such as _key),"
         )
 
 

@@ -52,7 +52,8 @@ def _decimal_arithmetic(operator: str, left: SqlExpression, right: SqlExpression
     whole = {"*": sum(whole_digits) + 1, "%": min(whole_digits)}.get(operator, max(whole_digits) + 1)
     if scale > MAX_PRECISION:
         message = f"The multiplication would give {scale} decimal places; the limit is {MAX_PRECISION}."
-        raise refusal_at(left, message, "CAST an operand of * to DOUBLE, or to a DECIMAL with fewer decimal places.")
+        hint = "CAST an operand of the multiplication to DOUBLE, or to a DECIMAL with fewer decimal places."
+        raise refusal_at(left, message, hint)
     type_ = decimal_type(max(whole + scale, 1), scale)
     # DuckDB keeps the result of two short decimals within 18 digits, and fails on overflow.
     operand_digits = MAX_PRECISION if whole + scale > 18 or max(whole_digits) + scale > 18 else 18

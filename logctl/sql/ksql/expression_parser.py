@@ -116,7 +116,7 @@ class ExpressionParser(TokenCursor):
         if self.word() in ("SELECT", "EXISTS") and "SELECT" in (self.word(), self.word(2)):
             self.fail("A subquery is not supported.", "Define the subquery separately with CREATE ... AS SELECT.")
         if self.word() == "DISTINCT":
-            self.fail("DISTINCT is not supported.", "Use GROUP BY.")
+            self.fail("DISTINCT is not supported.", "To get distinct values, use GROUP BY.")
         if self.word() in ("INTERVAL", *type_rules.TIME_TYPES) and self._next.token_type == TokenType.STRING:
             self.fail(
                 f"A literal of the form {self.word()} '...' is not supported.",

@@ -111,7 +111,7 @@ def _geo_distance(*arguments: SqlExpression) -> str:
 
 def _with_element(template: str) -> Callable[[SqlExpression, SqlExpression], str]:
     def sql(array: SqlExpression, value: SqlExpression) -> str:
-        unified([array._replace(type=element_type(array.type)), value], "The array's elements and the value")
+        unified([array._replace(type=element_type(array.type)), value], "The array's elements and the search value")
         return template.format(array.sql, value.sql)
 
     return sql

@@ -41,8 +41,8 @@ _UNSUPPORTED: Final = {
     "CREATE OR REPLACE": _REDEFINE,
     "CREATE SOURCE CONNECTOR": _CONNECTORS,
     "CREATE SINK CONNECTOR": _CONNECTORS,
-    "CREATE SOURCE TABLE": "Use CREATE TABLE: every table answers pull queries.",
-    "CREATE SOURCE STREAM": "Use CREATE STREAM.",
+    "CREATE SOURCE TABLE": "Use CREATE TABLE without SOURCE: every table answers pull queries.",
+    "CREATE SOURCE STREAM": "Use CREATE STREAM without SOURCE.",
     "CREATE TYPE": _TYPES,
     "CREATE VIEW": "Instead of a view, use CREATE STREAM or CREATE TABLE ... AS SELECT.",
     "CREATE MATERIALIZED VIEW": "Instead of a materialized view, use CREATE TABLE ... AS SELECT.",
@@ -67,7 +67,7 @@ _UNSUPPORTED: Final = {
     "RUN SCRIPT": "Run a file of SQL statements with `logctl sql -f FILE`.",
     "SPOOL": "To save results in a file, redirect the output of `logctl sql`.",
     "ASSERT": "To assert a condition, use a `check` step in a logctl playbook.",
-    "UPDATE": "INSERT a row with the same key.",
+    "UPDATE": "To update a table's row, INSERT a new row with that row's key.",
     "DELETE": "To delete a table's row, produce a tombstone for its key with `logctl record produce`.",
 }
 

@@ -79,7 +79,7 @@ def _plan_inputs(
     if row_key is not None:
         return plan, rows, [ResultKey((row_key.sql,), "ROWKEY, the value that the inputs are joined on")]
     texts = tuple(compile_expression(column, rows).sql for column in columns)
-    return plan, rows, [ResultKey(texts, "the join column " + " or ".join(map(_label, columns)))]
+    return plan, rows, [ResultKey(texts, "the join " + " or ".join(map(_label, columns)))]
 
 
 def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
@@ -131,7 +131,7 @@ def _plan_groups(
         having=having,
         emit_final=select.emit_final,
     )
-    keys = [ResultKey((f"g{n}",), f"{_label(node)} of GROUP BY") for n, node in enumerate(select.group_by)]
+    keys = [ResultKey((f"g{n}",), f"the GROUP BY {_label(node)}") for n, node in enumerate(select.group_by)]
     return plan, columns, keys
 
 
@@ -141,7 +141,7 @@ def _plan_partitioning(select: SelectClauses, rows: RowScope) -> tuple[Sequence[
         return select.items, []
     values = _key_values(select.partition_by, rows, "PARTITION BY")
     pairs = list(zip(select.partition_by, values, strict=True))
-    keys = [ResultKey((value.sql,), f"{_label(node)} of PARTITION BY") for node, value in pairs]
+    keys = [ResultKey((value.sql,), f"the PARTITION BY {_label(node)}") for node, value in pairs]
     if not any(isinstance(item.expression, exp.Star) for item in select.items):
         return select.items, keys
     selected = {column.value.sql for column in output_columns(select.items, rows, rows, has_window_columns=False)}
@@ -160,6 +160,6 @@ def _key_values(nodes: Sequence[exp.Expression], rows: RowScope, clause: str) ->
 
 def _label(node: exp.Expression) -> str:
     if isinstance(node, exp.Column):
-        return f"{node.table}.{node.name}" if node.table else node.name
+        return f"column {node.table}.{node.name}" if node.table else f"column {node.name}"
     position = position_of(node)
-    return f"the expression (line {position.line}, column {position.column})"
+    return f"expression (line {position.line}, column {position.column})"

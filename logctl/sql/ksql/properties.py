@@ -22,7 +22,7 @@ _HINTS: Final = {
     "CLEANUP_POLICY": "Set the topic's cleanup.policy with `logctl config set`, not in the SQL statement.",
     "VALUE_DELIMITER": "The format DELIMITED always separates fields with a comma.",
     "KEY_DELIMITER": "The format DELIMITED always separates fields with a comma.",
-    "WRAP_SINGLE_VALUE": "A record value with one column is always wrapped in an object with one field.",
+    "WRAP_SINGLE_VALUE": "A record value with one column is always read and written as an object with one field.",
     "VALUE_SCHEMA_ID": _LATEST_SCHEMA,
     "KEY_SCHEMA_ID": _LATEST_SCHEMA,
 }

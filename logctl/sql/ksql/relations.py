@@ -109,10 +109,11 @@ def _check_timestamp(relation: SqlRelation, name: str, position: TextPosition) -
         message = f"The property TIMESTAMP names {name}, which is not a column of {relation.name}."
         raise refusal(position, message, name_hint(name, known, "columns"))
     if known[name] not in ("BIGINT", "TIMESTAMP", "VARCHAR"):
-        message = f"The TIMESTAMP column {name} has the unsuitable type {types.ksql_type_name(known[name])}."
+        type_name = types.ksql_type_name(known[name])
+        message = f"The property TIMESTAMP names the column {name}, which has the unsuitable type {type_name}."
         raise refusal(position, message, "A timestamp column must be a BIGINT (ms since 1970), TIMESTAMP or STRING.")
     if (known[name] == "VARCHAR") != bool(relation.timestamp_format):
-        hint = "Give TIMESTAMP_FORMAT, such as 'yyyy-MM-dd HH:mm:ss', if and only if the column is a STRING."
+        hint = "Give TIMESTAMP_FORMAT, such as 'yyyy-MM-dd HH:mm:ss', if and only if TIMESTAMP names a STRING column."
         problem = "does not fit the type of" if relation.timestamp_format else "is missing for"
         raise refusal(position, f"TIMESTAMP_FORMAT {problem} the column {name}.", hint)
 

@@ -80,7 +80,8 @@ class RowScope:
             is_column = any(alias in each.column_types for each in self.inputs)
             hint = name_hint(alias, [each.alias for each in self.inputs], "inputs")
             hint = f"Read a field of a STRUCT with {alias}->{node.name}." if is_column else hint
-            raise refusal(node, f"{alias} does not identify exactly one stream or table of the query.", hint)
+            message = f"The column qualifier {alias} does not identify exactly one stream or table of the query."
+            raise refusal(node, message, hint)
         return found
 
     def _unknown(self, node: exp.Column) -> UsageError:

@@ -91,7 +91,7 @@ class SelectParser(ExpressionParser):
         is_clause = self.word() in (*_JOIN_WORDS, *_CLAUSE_WORDS, *_UNSUPPORTED_CLAUSES)
         alias = self.expect_name("an alias") if self.take("AS") or (self.is_at_name and not is_clause) else name
         if self.word() == ",":
-            self.fail("A comma between inputs after FROM is not supported.", "Write JOIN ... ON.")
+            self.fail("A comma between inputs after FROM is not supported.", "To join two inputs, write JOIN ... ON.")
         return FromItem(name, alias, position)
 
     def _join(self) -> JoinClause | None:

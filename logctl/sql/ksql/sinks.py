@@ -57,7 +57,7 @@ def with_new_sink(
     key_columns = [_selected_key(key, columns, position) for key in keys]
     ordered = [*key_columns, *(column for column in columns if not any(column is key for key in key_columns))]
     if len(ordered) == len(key_columns):
-        hint = "Also select a column for the record value; AS_VALUE(key) copies a key column into the value."
+        hint = "Select at least one non-key column; AS_VALUE(key) copies a key column into the value."
         raise refusal(position, "The query selects only key columns, but needs at least one value column.", hint)
     sink = plan.sink._replace(
         name=statement.name,

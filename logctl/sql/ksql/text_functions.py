@@ -77,7 +77,8 @@ def _recoding(direction: int) -> Callable[[SqlExpression, SqlExpression], str]:
     def sql(value: SqlExpression, encoding: SqlExpression) -> str:
         name = (string_literal(encoding) or "").lower()
         if name not in _ENCODINGS:
-            raise refusal_at(encoding, f"The encoding {name!r} is not supported.", "Use 'utf8', 'hex' or 'base64'.")
+            hint = "Use the encoding 'utf8', 'hex' or 'base64'."
+            raise refusal_at(encoding, f"The encoding {name!r} is not supported.", hint)
         return _ENCODINGS[name][direction].format(value.sql)
 
     return sql

@@ -210,7 +210,7 @@ def _table_of(node: SyntaxNode, common_tables: frozenset[str]) -> TableReference
             return TableReference(".".join(path), node["alias"], node["query_location"], function)
         case [{"literal": {"kind": "STRING", "text": name}}]:
             return TableReference(name, node["alias"], node["query_location"], function)
-    hint = f'write {function}(orders), or {function}("order-events")'
+    hint = f'write FROM {function}(orders); quote a topic name with special characters: {function}("order-events")'
     raise UsageError(f"{function}() takes the name of one topic", hint)
 
 

@@ -134,7 +134,8 @@ class TopicFields:
                 raise UsageError(
                     f"topic {self.topic} has more than {MOST_SPELLINGS} spellings of the field {column.field!r} "
                     "that differ only by case",
-                    f"to match a field's name case-sensitively, select _value ->> {quote_text(column.field)}",
+                    "to match a field's name case-sensitively, read it from the record value: "
+                    f"SELECT _value ->> {quote_text(column.field)}",
                 )
         return needed
 

@@ -57,8 +57,8 @@ def _with_names(action: Action, change: tuple[str, str], names: Sequence[str]) -
     field = next((field for field in find(*change).fields if field.positional), None)
     if field is None or any(name.startswith("-") for name in names) or (field.type is not tuple and len(names) > 1):
         raise UsageError(
-            f":{action.name} does not accept these arguments",
-            f"type :{action.name} alone to enter the command's arguments in a form",
+            f"the command `:{action.name}` does not accept the arguments typed after it",
+            f"type `:{action.name}` without arguments to enter them in a form",
         )
     arguments = {field.name: list(names) if field.type is tuple else names[0]}
     return changes(action.name, action.title, change, lambda items: arguments, takes=NOTHING)

@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
 EVERYWHERE: Final = (
     ("1-9", "go to a tab"), ("tab", "next panel or page"),
-    (":", "run command or open a view"), ("/", "filter rows, e.g. lag>100"),
+    (":", "open the command prompt"), ("/", "filter rows, e.g. lag>100"),
     ("j k g G", "go down, up, top, bottom"), ("space V U", "mark a row, all rows, none"),
     ("d", "show all fields of the row"), ("v", "show or hide detail pane"),
-    ("< >", "sort by prev, next column"), ("o", "reverse the sort order"),
+    ("< >", "sort by left, right column"), ("o", "reverse the sort order"),
     ("z", "show only rows with faults"), ("i", "internal topics, groups"),
     ("c", "copy the row's name"), ("C", "copy view's shell command"),
     ("r p", "refresh now, pause"), ("+ -", "refresh faster, slower"),
     ("w", "show extra columns"), ("esc", "go back"),
-    ("q", "back; quit if no way back"), ("Q", "quit the dashboard"),
+    ("q", "previous view, else quit"), ("Q", "quit the dashboard"),
 )  # fmt: skip
 _KEY_CELLS: Final = 11
 _SCROLL: Final = {"j": 1, "down": 1, "k": -1, "up": -1, "pagedown": 10, "space": 10, "pageup": -10}
@@ -64,7 +64,7 @@ def help_lines(app: DashboardApp, width: int) -> list[Line]:
     sections = [(title, _entries(usable)), (app.mode_title, _entries(app.mode_actions)), ("Every view", EVERYWHERE)]
     lines: list[Line] = []
     if refusal := app.refusal_of_changes:
-        lines += wrapped([(f"Keys that change the cluster are hidden: {refusal}.", MUTED)], width)
+        lines += wrapped([(f"Shortcuts that change the cluster are hidden: {refusal}.", MUTED)], width)
     for heading, entries in sections:
         if entries:
             lines += [[(heading, STRONG)], *_in_columns(entries, width), ()]

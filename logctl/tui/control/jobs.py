@@ -220,7 +220,8 @@ class Job:
             error = error if isinstance(error, Cancelled) else Cancelled("the playbook run was cancelled")
         elif cancelled := cancelled_moves(self._failures):
             self.lines = [(text, WARNING if role == ALERT else role) for text, role in self.lines]
-            error = Cancelled(f"moves were cancelled for {amount(cancelled, 'partition')}; the original replicas stay")
+            partitions = amount(cancelled, "partition")
+            error = Cancelled(f"reassignment cancelled for {partitions}; the original replicas stay")
         self._end(JobState.CANCELLED if isinstance(error, Cancelled) else JobState.FAILED, error)
 
     def _interruption(self) -> Cancelled:

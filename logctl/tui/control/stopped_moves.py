@@ -24,8 +24,8 @@ def moves_left(session: Session, partitions: Iterable[TopicPartition], waiting: 
     names = [place_text(move.rest.place) for move in seen.moves]
     moving = f"{amount(len(names), 'partition')} still move{'s' * (len(names) == 1)}" if names else "no move is running"
     throttle = f", throttled to {rate_text(seen.throttle_bytes_per_s)}" if seen.throttle_bytes_per_s else ""
-    later = f"; {amount(waiting, 'partition')} not started" if waiting else ""
-    return names, f"stopped following the move job; {moving}{throttle}{later}"
+    later = f"; {amount(waiting, 'partition')} will move only if you resume" if waiting else ""
+    return names, f"stopped tracking the reassignment; {moving}{throttle}{later}"
 
 
 def cancelled_moves(failures: Sequence[ItemFailed]) -> int:

@@ -37,7 +37,7 @@ def switch(app: DashboardApp, context: str) -> None:
 
 def _say_slow(app: DashboardApp, context: str) -> None:
     if app.wanted_context == context:
-        app.say(f"context {context} does not answer yet; the dashboard switches once connected", error=True)
+        app.say(f"context {context} does not answer yet; switching to it once connected", error=True)
 
 
 def _reach(app: DashboardApp, context: str) -> None:
@@ -68,7 +68,7 @@ def _answered(app: DashboardApp, context: str, cluster: ShownCluster, warnings: 
     if app.wanted_context == context:
         app.wanted_context = ""
         app.show_cluster(cluster)
-        app.say(warnings[0] if warnings else f"context {context} is shown", error=bool(warnings))
+        app.say(warnings[0] if warnings else f"switched to context {context}", error=bool(warnings))
 
 
 def _ask(app: DashboardApp, purpose: str) -> str:
@@ -101,7 +101,7 @@ class SecretScreen(Dialog[str | None]):
         with Vertical(classes="dialog"):
             yield Static(neutral(self._purpose), classes="title", markup=False)
             yield Input(password=True, compact=True)
-            yield Static("enter continue   escape cancel", classes="keys", markup=False)
+            yield Static("enter: continue   escape: cancel", classes="keys", markup=False)
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
         event.stop()

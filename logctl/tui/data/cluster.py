@@ -74,7 +74,8 @@ class ShownCluster(NamedTuple):
         flags = [*self.flags, *self._service_flags(words[1])] if words[1:] else self.flags
         line = shell_words.join([*words[:end], *flags, *words[end:]]) if words else ""
         # A shell would cut the name at the NUL, and the command would change another resource.
-        return f"# a shell cannot pass a NUL byte: {line}" if any("\0" in word for word in words) else line
+        has_nul = any("\0" in word for word in words)
+        return f"# do not run, a shell cannot pass a NUL byte: {line}" if has_nul else line
 
     def _service_flags(self, noun: str) -> list[str]:
         """The flags for the services that the dashboard's own flags name, where the noun's commands use them."""

@@ -30,7 +30,7 @@ def shown_causes(store: ReadingStore) -> Sequence[Item]:
 
 def _silence(store: ReadingStore) -> Item:
     reading = store.reading(HEALTH.name)
-    detail = "the health check got no response" if reading.error is None else reading.error.message
+    detail = "the dashboard's health check got no response" if reading.error is None else reading.error.message
     cause = reading.cause or plain_cause(NO_ANSWER, CRITICAL, "No broker answers", detail)
     kind = REFUSED_LOGIN if isinstance(reading.error, AccessDenied) else NO_ANSWER
     return {**cause, "kind": kind, "since_ms": None if reading.read_s is None else int(reading.read_s * 1000)}

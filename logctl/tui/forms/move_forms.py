@@ -95,7 +95,7 @@ class RebalanceForm(HandMadeForm):
         drains = values["goal"] == "drain"
         goals = {"balance": "balance", "drain": "drain"}
         about = "Balance the load across brokers, or move all replicas off some brokers."
-        drained = "Move all replicas off these brokers."
+        drained = "Move all replicas off the selected brokers."
         brokers = _broker_options(self.facts.get("node", ()), self._given_brokers)
         return [
             FormField("goal", "Goal", FieldKind.CHOICE, about, options=goals),
@@ -148,7 +148,7 @@ class NodeForm(HandMadeForm):
                 "blocking",
                 "Allow outage",
                 FieldKind.SWITCH,
-                "Restart the node even if partitions become unavailable (--blocking).",
+                "Restart the node even if partitions become unavailable.",
             ),
             FormField("data", "Data folder", help="The folder given to `logctl up --data`.", placeholder="default"),
         ]

@@ -39,7 +39,7 @@ _TYPED: Final = {
         placeholder="-100",
     ),
 }
-_REMOVAL_HELP: Final = "First remove the group's members; running consumers rejoin at the new offsets."
+_REMOVAL_HELP: Final = "Removes the members before the reset; consumers rejoin at the new offsets."
 
 
 class ResetForm(HandMadeForm):
@@ -60,7 +60,7 @@ class ResetForm(HandMadeForm):
         return values
 
     def fields(self, values: FieldValues) -> Sequence[FormField]:
-        topics_help = "The topics or partitions to reset, such as orders or orders:0,1."
+        topics_help = "Topics or partitions whose offsets are reset, such as orders or orders:0,1."
         typed = [field._replace(is_hidden=values["target"] != name) for name, field in _TYPED.items()]
         return [
             FormField("groups", "Group", FieldKind.LIST, "The groups whose offsets are reset.", names="group"),

@@ -39,7 +39,7 @@ class SettingForm(HandMadeForm):
             for text in texts_of(value)
         ]
         if len(settings) != 1 or len(names) != 1 or any(map(looks_secret, settings)):
-            raise UsageError("this form changes only one setting of one resource")
+            raise UsageError("the dashboard's setting form changes only one setting of one resource")
         [(self._name, value)] = settings.items()
         self._given = str(value)
         self.title, self.first_field = f"Set {self._name} of {names[0]}", "value"

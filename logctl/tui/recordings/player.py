@@ -146,10 +146,10 @@ class RecordingPlayer(Collector):
     def _reading(self, source: str, place: int) -> Reading:
         found, part = self._found(source)
         if found is None:
-            return Reading(source, error=OperationFailed("this view's data is not in this recording"))
+            return Reading(source, error=OperationFailed("this view's data is not in the dashboard recording"))
         if place < 0:
             first = time_text(int(found.times[0] * 1000))
-            return Reading(source, error=OperationFailed(f"this view's data was recorded only from {first} on"))
+            return Reading(source, error=OperationFailed(f"the recording has this view's data only from {first} on"))
         reading = found[place].reading
         if part and reading.value is not None:
             value = reading.value

@@ -179,7 +179,7 @@ def load(path: Path) -> ClusterRecording:
             name, at_s = str(entry["source"]), max(last_s, float(entry["at_s"]))  # the clock may have been set back
             readings.setdefault(name, RecordedSource(name)).add(at_s, entry)
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
-            damage = "the recording file is damaged"
+            damage = "the dashboard recording is damaged"
             break
         began_s, last_s = began_s or at_s, at_s
     readings = {name: source for name, source in readings.items() if len(source)}
@@ -261,9 +261,9 @@ class _Lines:
                     yield decompressor.decompress(chunk, _CHUNK_BYTES)
             yield decompressor.flush()
         except zlib.error:
-            self.damage = "the recording file is damaged"
+            self.damage = "the dashboard recording is damaged"
             return
         except OSError as error:
             raise UsageError(f"the recording {self._path} cannot be read: {error.strerror}") from None
         if not decompressor.eof:
-            self.damage = "the recording file was cut off, or is still being written"
+            self.damage = "the dashboard recording was cut off, or is still being written"

@@ -138,7 +138,7 @@ def _finding(step: int) -> Callable[[Dashboard, Sequence[Item]], None]:
         app.say(
             found.sentence
             if found is not None
-            else f"no {'later' if step > 0 else 'earlier'} health finding in the recording"
+            else f"no {'later' if step > 0 else 'earlier'} health finding in the dashboard recording"
         )
 
     return _replay(act)

@@ -52,7 +52,7 @@ Pages = Callable[[TopicScan], Iterator[RecordPage]]
 
 _REPORT_EVERY_S: Final = 0.1
 _RECREATED: Final = "the topic was deleted and created again"
-_REPLACED: Final = "the records at some offsets have been replaced since they were shown"
+_REPLACED: Final = "some offsets now hold different records than were shown before"
 
 
 class _Operation:

@@ -65,7 +65,7 @@ class ColumnScreen(Dialog[str]):
     def compose(self) -> ComposeResult:
         with Vertical(classes="workbench") as frame:
             frame.border_title = content([[("Columns", KEY)]])
-            yield Input(compact=True, placeholder="search record fields, or type $.path, key:$.path or header:NAME")
+            yield Input(compact=True, placeholder="search fields, or add a column: $.path, key:$.path, header:NAME")
             yield self._options
             yield Static(id="column-problem", classes="line")
         yield WorkbenchKeys([("enter", "add/remove selected column"), ("esc", "back"), ("↑ ↓", "choose")])

@@ -109,7 +109,7 @@ class EditorScreen(Dialog[RecordDraft]):
         if self._forms["value"] == SCHEMA:
             return "value will be encoded with a registry schema", MUTED
         if self._source.has_schema:
-            return f"{size} value, encoded with a schema", WARNING
+            return f"{size} value, edits may break its schema", WARNING
         if self._draft.value == self._source.draft.value and value:
             return f"{size} value, unchanged", MUTED
         if self._source.is_compacted(self._draft):

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from logctl.client.names import check_name
 from logctl.errors import UsageError
 
-_FORMS: Final = "write TOPIC, TOPIC:PARTITION or TOPIC:PARTITION@OFFSET"
+_FORMS: Final = "use the form TOPIC, TOPIC:PARTITION or TOPIC:PARTITION@OFFSET"
 
 
 class RecordAddress(NamedTuple):

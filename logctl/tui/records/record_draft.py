@@ -163,7 +163,7 @@ def converted(field: DraftField, form: str, *, one_line: bool = False, original:
         return field._replace(form=form)
     if SCHEMA in (form, field.form):
         raise UsageError(
-            "a record's key or value cannot be converted between hex and schema-encoded JSON",
+            "the record editor does not convert between hex and schema-encoded JSON",
             "clear the input box of the key or value before changing its format",
         )
     data = as_bytes(field.text, field.form, "the field", original) or b""

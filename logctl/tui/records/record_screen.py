@@ -222,7 +222,7 @@ class RecordScreen(Dialog[tuple[int, bool]]):
 
     def _copy(self) -> None:
         if self._document is None:
-            self._set_status([("the record is still being read", ALERT)])
+            self._set_status([("cannot copy yet: the record is still loading", ALERT)])
         elif len(self._document.value) > COPIED_BYTES_MAX:
             self._set_status([("record value too large for the clipboard: press esc, then E to export", ALERT)])
         else:

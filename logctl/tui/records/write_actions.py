@@ -35,7 +35,7 @@ def write_new(app: DashboardApp, browsing: TopicBrowsing) -> None:
 def edit_and_resend(app: DashboardApp, browsing: TopicBrowsing, whole: BrowsedRecord) -> None:
     """Raises Declined for a record with masked data."""
     if whole.is_masked:
-        raise Declined("a record with masked data cannot be edited", "press n to write a new record")
+        raise Declined("a record changed by a masking rule cannot be edited", "press n to write a new record")
     source = source_of(browsing.topic, whole.partition, whole.record, browsing.decoder, browsing.schemas)
     _edit(app, browsing, f"an edited copy of {_address(browsing, whole)}", source, source.draft)
 
@@ -89,7 +89,7 @@ def _when_written(app: DashboardApp, browsing: TopicBrowsing, target: RecordAddr
 def write_copy(app: DashboardApp, browsing: TopicBrowsing, source: BrowsedRecord) -> None:
     """Raises Declined for a record with masked data."""
     if source.is_masked:
-        raise Declined("a record with masked data cannot be copied to a topic")
+        raise Declined("a record changed by a masking rule cannot be copied to a topic")
     subject = f"a copy of {_address(browsing, source)}"
 
     def start(target: RecordAddress) -> None:
@@ -121,6 +121,6 @@ def _copy_target(text: str) -> RecordAddress:
     if target.offset is not None:
         raise UsageError(
             "an offset cannot be given for the target topic, because copied records are appended to its end",
-            "write TOPIC or TOPIC:PARTITION",
+            "give the target as TOPIC or TOPIC:PARTITION",
         )
     return target

@@ -73,7 +73,7 @@ def _revoke(dashboard: Dashboard, items: Sequence[Item]) -> None:
         rule = Rule(*(item[field] for field in Rule._fields))
         if item["name"] not in chosen and operation.wanted.matches(rule):
             raise UsageError(
-                f"the marked ACLs cannot be revoked together: that would also revoke {rule}",
+                f"the marked ACLs cannot be revoked together: that would also revoke the unmarked ACL '{rule}'",
                 "revoke the ACLs one at a time",
             )
     dashboard.change(change, arguments)

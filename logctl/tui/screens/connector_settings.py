@@ -27,7 +27,7 @@ def _show_traces(dashboard: Dashboard, items: Sequence[Item]) -> None:
     if not traces:
         raise UsageError(f"connector {view.argument} reports no failure")
     lines = [line for label, trace in traces.items() for line in (f"{label}:", *trace.expandtabs(4).splitlines(), "")]
-    dashboard.show(f"Stack traces of {view.argument}", lines)
+    dashboard.show(f"Stack traces of connector {view.argument}", lines)
 
 
 def _to_edit(items: Sequence[Item]) -> Mapping[str, Any]:

@@ -95,7 +95,7 @@ def _read(session: Session, visible: Sequence[str]) -> ReadItems:
         coordinator = item["coordinator"]
         if name not in items and (str(coordinator) in silent or coordinator not in session.cluster.brokers):
             trouble = silent.get(
-                str(coordinator), f"the group's coordinator, broker {coordinator}, is not in the cluster"
+                str(coordinator), f"the coordinator of group {name}, broker {coordinator}, is not in the cluster"
             )
             items[name] = {**item, "state": None, "trouble": trouble}
     seen.clear()

@@ -55,7 +55,7 @@ def _stop(dashboard: Dashboard, items: Sequence[Item]) -> None:
     for job in running:
         job.cancel()
     if not running:
-        dashboard.say("nothing to stop: the selected dashboard jobs have already ended")
+        dashboard.say("nothing to stop: the selected changes have already ended")
 
 
 class JobsView(ResourceView):
@@ -109,7 +109,7 @@ class JobsView(ResourceView):
         return duration_text(took_ms // 1000 * 1000 or took_ms)
 
     def notice(self) -> str:
-        return "no job has run in this dashboard yet; press tab for reassignments and earlier changes"
+        return "no change started in this dashboard; press tab for reassignments and earlier changes"
 
 
 VIEW = JobsView

@@ -27,12 +27,12 @@ if TYPE_CHECKING:
     from logctl.tui.widgets.styled import Line
 
 _POSITIONS = (
-    "type end        to read the last records",
-    "type -1000      to read the last 1000 records",
-    "type beginning  to read the first records",
-    "type 42         to read every partition from offset 42 on",
-    "type 10m ago    to read from 10 minutes ago; units s, m, h",
-    "type 2026-01-31T12:00:00Z to read from that time on",
+    "type 'end'       to read the last records",
+    "type '-1000'     to read the last 1000 records",
+    "type 'beginning' to read the first records",
+    "type '42'        to read every partition from offset 42 on",
+    "type '10m ago'   to read from 10 minutes ago; units s, m, h",
+    "type '2026-01-31T12:00:00Z' to read from that time on",
 )
 
 

@@ -134,7 +134,7 @@ class Overview(ResourceView):
                 "no topics; press 2, then n, to add one",
             ),
             table("Groups furthest behind", LAG, self._group_columns, self._groups, "no consumer groups"),
-            table("Recent changes", CHANGES, _change_columns, self._changes, "no changes made from this machine"),
+            table("Recent changes", CHANGES, _change_columns, self._changes, "no changes logged on this machine"),
         )
         return OverviewBody(panels, self.store)
 

@@ -172,7 +172,7 @@ def _offsets_text(figures: Item) -> str:
     first, end = figures["first_offset"], figures["end_offset"]
     if first is None or end is None:
         return UNKNOWN
-    return f"{first:,} to {end - 1:,}" if end > first else f"no records, next offset is {end:,}"
+    return f"{first:,} to {end - 1:,}" if end > first else f"no records, log end offset {end:,}"
 
 
 def _replica_state(item: Item, broker: int) -> Span:

@@ -39,7 +39,7 @@ def _run(dashboard: Dashboard, items: Sequence[Item]) -> None:
 
     app = cast("DashboardApp", dashboard)
     if app.cluster is None:
-        raise Declined("a playbook cannot run while a recording is being replayed")
+        raise Declined("a playbook cannot run while the dashboard replays a recorded session")
     open_playbook(app, read_file(Path(items[0]["path"])))
 
 

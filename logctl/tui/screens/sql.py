@@ -155,7 +155,7 @@ class SqlView(ResourceView):
         texts = [line[:_DETAIL_CHARACTERS_MAX] for text in _messages(run) for line in text.split("\n") if line.strip()]
         messages = [line for text in texts[: _MESSAGE_LINES_MAX + 1] for line in wrapped([(text, role)], width)]
         if len(messages) > _MESSAGE_LINES_MAX:
-            messages[_MESSAGE_LINES_MAX - 1 :] = [[("press M to show all messages of the query", MUTED)]]
+            messages[_MESSAGE_LINES_MAX - 1 :] = [[("press M for all of the query's warnings and errors", MUTED)]]
         return [[(" ".join(run.text[:_DETAIL_CHARACTERS_MAX].split()), ACCENT)], _state(run), *messages]
 
     def notice(self) -> str:

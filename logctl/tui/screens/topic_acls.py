@@ -77,7 +77,7 @@ class TopicAclsView(OptionalView):
 
     def detail(self, item: Item, width: int) -> Detail | None:
         is_shared = item["pattern_type"] == "prefixed" or item["resource_name"] == "*"
-        note = [("; revoking this ACL affects all of these topics", MUTED)] if is_shared else []
+        note = [(" share this ACL; revoking it affects them all", MUTED)] if is_shared else []
         fields: list[tuple[str, str | Line]] = [
             (item["permission"], [(item["operation"], _permission_style(item))]),
             ("on", [(_scope(item), ""), *note]),

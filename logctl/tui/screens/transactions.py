@@ -92,7 +92,9 @@ def _to_abort(items: Sequence[Item]) -> Mapping[str, Any]:
 def _to_terminate(items: Sequence[Item]) -> Mapping[str, Any]:
     [item] = items[:1]
     if item["state"] == HANGS:
-        raise UsageError("a hanging transaction has no coordinator to terminate it", "press A to abort the transaction")
+        raise UsageError(
+            "the selected transaction is hanging: no coordinator can terminate it", "press A to abort the transaction"
+        )
     return {"transactional_id": item["name"]}
 
 

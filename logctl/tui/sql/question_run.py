@@ -87,7 +87,7 @@ class QuestionRun:
         if not isinstance(answer, SqlAnswer):
             raise UsageError(
                 "the dashboard's SQL view cannot run a statement that changes the cluster",
-                "run the statement with :query apply",
+                "type `:query apply` in the dashboard to run the statement",
             )
         self._answer, self.is_endless = answer, answer.is_endless
         try:

@@ -195,7 +195,7 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         (("grant", "--principal", "a", "--topic", "t"), "'a' is not a valid principal"),
         (("grant", "--principal", "User:a", "--topic", "t", "--operation", "reed"), "'reed' is not a valid operation"),
         (("grant", "--principal", "User:a", "--group", "g", "--operation", "write"), "does not apply to a group"),
-        (("grant", "--principal", "User:a", "--topic", "t", "--pattern", "match"), "literal or prefixed"),
+        (("grant", "--principal", "User:a", "--topic", "t", "--pattern", "match"), "'literal' or 'prefixed'"),
         (
             ("grant", "--principal", "User:a", "--topic", "t"),
             "no ACL operation was named\nhint: name the ACL operation with --operation",

@@ -349,7 +349,7 @@ def test_a_group_is_moved(logctl: Logctl, group: Group, words: tuple[str, ...], 
     done = logctl("group", "reset", group.name, "--topic", group.topic, *words, "-y")
     assert group.committed.look() == {0: new, 1: new}
     if words == ("--shift-by", "100"):
-        assert f"{group.topic}-0 ends at offset 10: using 10 instead of 105" in done.err
+        assert f"{group.topic}-0 ends at offset 10: resetting to 10, not the requested 105" in done.err
 
 
 @ONE_NODE

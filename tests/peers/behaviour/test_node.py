@@ -70,7 +70,7 @@ def test_a_node_that_holds_replicas_is_not_decommissioned(
 
 
 def test_a_broker_that_has_its_share_gets_no_more_replicas(logctl: Logctl) -> None:
-    assert "already has its share of the replicas; nothing to do" in logctl("node", "fill", "1").err
+    assert "already has an even share of the cluster's replicas; nothing to do" in logctl("node", "fill", "1").err
     assert "broker 77 is not running or does not exist" in logctl("node", "fill", "77", code=1).err
     assert "broker 77 is not running or does not exist" in logctl("node", "demote", "77", code=1).err
 

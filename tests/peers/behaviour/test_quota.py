@@ -140,10 +140,13 @@ def test_the_quota_that_applies_is_explained(
     ("arguments", "sentence"),
     [
         (("set", "producer_byte_rate=1MiB"), "no user, client id or IP address was named"),
-        (("set", "--user", "a"), "no quota limit was named"),
+        (("set", "--user", "a"), "no quota limit was given"),
         (("set", "--user", "a", "producer_byte_rate=fast"), "'fast' is not a rate in bytes"),
         (("set", "--user", "a", "producer_byte_rat=5"), "unknown quota limit 'producer_byte_rat'"),
-        (("set", "--user", "a", "--ip", "10.0.0.1", "request_percentage=5"), "Kafka has no quotas for user with ip"),
+        (
+            ("set", "--user", "a", "--ip", "10.0.0.1", "request_percentage=5"),
+            "Kafka has no quotas that combine the entity types user and ip",
+        ),
         (("set", "--ip", "10.0.0.1", "producer_byte_rate=1MiB"), "quota cannot be set for ip 10.0.0.1"),
         (("set", "--user", "a", "--user-defaults", "request_percentage=5"), "exclude each other"),
         (("unset", "--user", "a", "nonsense"), "unknown quota limit 'nonsense'"),

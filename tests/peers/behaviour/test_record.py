@@ -254,7 +254,7 @@ def test_what_is_lost_or_doubled_is_counted_and_is_a_failure(logctl: Logctl, fre
     (tmp_path / "sent").write_text("a\nb\nc\nd\n")
     logctl("record", "produce", name, stdin="c\na\nd\nd\n")
     done = logctl("record", "verify", name, "--sent", str(tmp_path / "sent"), code=1)
-    stored = "2 of 4 values in the --sent file are stored as sent"
+    stored = "2 of 4 --sent values are stored in the topic as sent"
     assert f"{stored}; 1 lost (line 2); 1 duplicated (line 4); 1 out of order\n" in done.err
     assert done.out.splitlines()[0].split()[:2] == ["TOPIC", "PARTITION"]
 

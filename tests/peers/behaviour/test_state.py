@@ -43,7 +43,7 @@ def test_topics_become_what_is_declared_and_nothing_else_is_touched(
     path = file_of(team, tmp_path, declared)
     planned = logctl("state", "plan", path, "--exit-code", code=3)
     assert f"create topic {team}.in with 2 partitions" in planned.out
-    assert f"topic {undeclared}, which is in the scope of owner {team}, is not declared" in planned.err
+    assert f"topic {undeclared}, which matches `scope.topics` of `owner: {team}`, is not declared" in planned.err
     assert stranger not in planned.out + planned.err
     assert f"{team}.in" not in reference.admin.list_topics()
     logctl("state", "apply", path)

@@ -138,7 +138,10 @@ class CoordinatorRuntime(Generic[ShardType]):
         """Load the partition again if its log has lost a write. Call this before every use of the shard."""
         if coordinator.has_lost_writes and not coordinator.replica.refusal and not coordinator.loading:
             content = self._topic.content
-            self._log_event(f"A write to {coordinator.name} was lost; reloading the {content} from that partition")
+            self._log_event(
+                f"An unacknowledged write to {coordinator.name} did not reach the disk; reloading the {content} from "
+                "that partition"
+            )
             coordinator.start_over(self._now_ms, errors.COORDINATOR_NOT_AVAILABLE)
             self._loading[coordinator.partition] = None
 

@@ -46,9 +46,9 @@ def handle(broker: Broker, request: Request[DescribeClusterRequest], now_ms: int
 
 def _wrong_endpoint(asked: int, served: int) -> DescribeClusterResponse:
     if asked == CONTROLLERS:
-        code, message = errors.MISMATCHED_ENDPOINT_TYPE, "The request for controllers was sent to a broker endpoint"
+        code, message = errors.MISMATCHED_ENDPOINT_TYPE, "A broker endpoint was asked to list the controllers"
     elif asked == BROKERS:
-        code, message = errors.MISMATCHED_ENDPOINT_TYPE, "The request for brokers was sent to a controller endpoint"
+        code, message = errors.MISMATCHED_ENDPOINT_TYPE, "A controller endpoint was asked to list the brokers"
     else:
         code, message = errors.UNSUPPORTED_ENDPOINT_TYPE, f"DescribeCluster has no endpoint type {asked}"
     return DescribeClusterResponse(error_code=code, error_message=message, endpoint_type=served)

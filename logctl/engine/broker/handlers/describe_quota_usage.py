@@ -29,7 +29,8 @@ VERSIONS = (0, 0)
 def handle(broker: Broker, request: Request[DescribeQuotaUsageRequest], now_ms: int) -> DescribeQuotaUsageResponse:
     body = request.body
     if (body.ip is None) == (body.user is None or body.client_id is None):
-        raise WireError(errors.INVALID_REQUEST, "A quota usage request needs a user and client id, or an IP address")
+        message = "A DescribeQuotaUsage request must name either an IP address, or both a user and a client id"
+        raise WireError(errors.INVALID_REQUEST, message)
     names = client(body.user or "", body.client_id or "") if body.ip is None else address(body.ip)
     return DescribeQuotaUsageResponse(
         usages=[

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 API_KEY = 20003
 VERSIONS = (0, 0)
 
-_HIDDEN: Final = "This tiered storage error is shown only to principals with DESCRIBE_CONFIGS on the cluster"
+_HIDDEN: Final = "A tiered storage error occurred; its details require the DESCRIBE_CONFIGS permission on the cluster"
 _NO_PROGRESS_MS: Final = 45_000
 _WITH_BACKOFF: Final = (TierTask.UPLOAD, TierTask.LOCAL_RETENTION, TierTask.FOLLOWER, TierTask.DELETION)
 

@@ -43,12 +43,12 @@ AskController = Callable[[Message, Callable[[Any], None]], None]
 
 
 class Stage(Enum):
-    REGISTERING = "registering"
-    CATCHING_UP = "catching up"
+    REGISTERING = "registering with the controller"
+    CATCHING_UP = "catching up with the metadata log"
     FENCED = "fenced"
     SERVING = "serving"
-    LEAVING = "leaving"
-    GONE = "gone"
+    LEAVING = "in controlled shutdown"
+    GONE = "shutting down"
 
 
 class BrokerLifecycle:

@@ -152,7 +152,8 @@ class ControllerTasks:
             self._logged_session_ms = session_ms
             grew = session_ms > before_ms
             reason = "A fenced broker was only slow, not down" if grew else "No slow broker was fenced recently"
-            self._log_event("controller", f"{reason}: the broker session timeout is now {session_ms} ms")
+            change = f"{'raised' if grew else 'lowered'} the broker session timeout to {session_ms} ms"
+            self._log_event("controller", f"{reason}, so the controller {change}")
 
     def _is_unfenced(self, broker_id: int) -> bool:
         broker = self._metadata.image.brokers.get(broker_id)

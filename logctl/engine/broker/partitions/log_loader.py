@@ -40,7 +40,7 @@ from logctl.tier.names import METADATA_TOPIC
 
 _PORTION: Final = 256
 """Folders whose topic id one tick reads."""
-_OF_ANOTHER_TOPIC: Final = "belongs to another topic with the same name"
+_OF_ANOTHER_TOPIC: Final = "on disk has a different topic id than the current topic of that name"
 _BARE: Final = {METADATA_FILE, EPOCHS_FILE}
 """What a folder holds as long as nothing was written to its log."""
 _OF_REMOTE_LOG_METADATA: Final = {"cleanup_policy": frozenset(), "flush_messages": 1}

@@ -65,7 +65,7 @@ class Appends:
                 replica.discarded()
                 failures.append((replica, fault))
             except Exception as error:  # a fault of ours; nothing staged may be taken for written because of it
-                hint = f"This is an internal fault of the node: {error!r}"
+                hint = f"The write failed because of an internal fault of the node: {error!r}"
                 failures.append((replica, DiskFault("Writing to", replica.log.path, EIO, hint)))
             else:
                 replica.written(now_ms)

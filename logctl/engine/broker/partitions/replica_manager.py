@@ -421,7 +421,7 @@ class ReplicaManager:
         self._openings.forget(topic.name)
         if gone:
             self._removals.rename()
-            self._log_event("topic", f"Deleted topic {topic.name} with {_count(gone, 'partition')}")
+            self._log_event("topic", f"Deleted topic {topic.name} with {_count(gone, 'partition')} on this node")
 
     def _leave(self, topic: TopicImage, number: int) -> bool:
         """Others hold this partition now; returns whether this node had a replica."""

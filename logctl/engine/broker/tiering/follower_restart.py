@@ -91,7 +91,10 @@ class FollowerRestart:
 
     def _try_next(self) -> None:
         if not self._candidates:
-            message = "No remote segment ends within the leader's local log, so the follower has no offset to start at"
+            message = (
+                f"The follower of {self._replica.log.name} must start replicating where a remote segment ends, but no "
+                "remote segment ends within the leader's local log"
+            )
             self._failed(LogctlError(message, "The follower starts replicating after the leader's next segment upload"))
             return
         replica = self._replica

@@ -48,7 +48,7 @@ class TieredPartition:
         self.read_fault = self.new_fault("Reading remote segments of")
         self.unreadable: tuple[RemoteSegment, Hashable] | None = None
         """The damaged segment that `read_fault` is about, and the read that has failed."""
-        self.restart_fault = self.new_fault("Starting replication at the end of a remote segment of")
+        self.restart_fault = self.new_fault("Initializing the follower from the remote segments of")
         self.is_restarting = False
         self._is_checking = False
         self._checked = (0, 0)
