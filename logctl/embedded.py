@@ -82,7 +82,7 @@ class Node:
 
     def start(self) -> Node:
         """Start it and wait until it answers. Raises LogctlError when it does not come up."""
-        assert self._runner is None, "the node is already running"
+        assert self._runner is None, "the embedded node is already running"
         runner = _Process() if self.mode == "process" else _Thread()
         try:
             self._addresses = runner.start(self._port, self._settings, self._timeout_s)
@@ -125,7 +125,7 @@ class Node:
     @property
     def bootstrap_servers(self) -> str:
         """Where clients reach it: host:port."""
-        assert self._runner is not None, "the node is not running"
+        assert self._runner is not None, "the embedded node is not running"
         return ",".join(self._addresses)
 
     @property
@@ -198,7 +198,7 @@ class SchemaRegistry:
     def start(self) -> SchemaRegistry:
         from logctl.extras import require_packages
 
-        assert self._thread is None, "the registry is already running"
+        assert self._thread is None, "the embedded schema registry is already running"
         require_packages("the schema registry", {"aiohttp": "aiohttp"})
         from logctl.services.registry.embedded import RegistryThread
 
@@ -220,7 +220,7 @@ class SchemaRegistry:
     @property
     def url(self) -> str:
         """The value for a client's `schema.registry.url`."""
-        assert self._thread is not None, "the registry is not running"
+        assert self._thread is not None, "the embedded schema registry is not running"
         return self._thread.url
 
 

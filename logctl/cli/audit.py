@@ -88,7 +88,7 @@ def list_command(
     ] = None,
     limit: Annotated[
         int | None,
-        typer.Option("-n", "--limit", metavar="N", help="List only the N newest changes.", min=1),
+        typer.Option("-n", "--limit", metavar="N", help="List only the N newest recorded cluster changes.", min=1),
     ] = None,
 ) -> View:
     """List the cluster changes made with logctl from this machine, the newest last.
@@ -120,7 +120,7 @@ def show_command(session: None, plan_id: PlanId = None) -> View:
 
 @following
 def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
-    """Finish a change that was interrupted or partly done.
+    """Finish a recorded cluster change that was interrupted or partly done.
 
     The state of each resource is read first. Resources in the target state are skipped, and resources in the old state
     are changed. If a resource is in any other state, the command stops. The command connects to the cluster of the
@@ -142,7 +142,7 @@ def resume_command(call: CommonOptions, plan_id: PlanId = None) -> int:
 
 @following
 def undo_command(call: CommonOptions, plan_id: PlanId = None) -> int:
-    """Undo the steps of a change, in reverse order.
+    """Undo the steps of a recorded cluster change, in reverse order.
 
     The undo is a new change: it is planned against the current cluster, confirmed and verified. Steps that cannot be
     undone are listed.

@@ -37,21 +37,25 @@ def restart_flags(
     arguments: dict[str, Any],
     *,
     keep_watching: Annotated[
-        bool, typer.Option("--watch", help="With --failed: keep restarting failed tasks, with back-off, until Ctrl-C.")
+        bool,
+        typer.Option(
+            "--watch", help="With --failed: keep restarting failed connector tasks, with back-off, until Ctrl-C."
+        ),
     ] = False,
     interval: Annotated[
         str | None,
         typer.Option(
             metavar="DURATION",
-            help="With --watch: time between checks for failed tasks, and first delay between restarts. Default: 10s.",
+            help="With --watch: time between checks for failed connector tasks, and first delay between restarts. "
+            "Default: 10s.",
         ),
     ] = None,
     max_backoff: Annotated[
         str | None,
         typer.Option(
             metavar="DURATION",
-            help="With --watch: longest delay between restarts of a failed task; the delay doubles up to this limit. "
-            "Default: 15m.",
+            help="With --watch: longest delay between restarts of a failed connector task; the delay doubles up to "
+            "this limit. Default: 15m.",
         ),
     ] = None,
 ) -> dict[str, Any] | Unresolved:

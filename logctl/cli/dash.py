@@ -94,7 +94,7 @@ def dash_command(
     bootstrap: Bootstrap = None,
     command_config: CommandConfig = None,
     view: Annotated[
-        str, typer.Argument(metavar="[VIEW]", help="The view to open, such as topics or groups.")
+        str, typer.Argument(metavar="[VIEW]", help="The dashboard view to open, such as topics or groups.")
     ] = "overview",
     about: About = "",
     read_only: Annotated[bool, typer.Option("--read-only", help="Refuse every change to the cluster.")] = False,

@@ -99,7 +99,7 @@ SHOWN = Listing(
 
 @telling(SHOWN)
 def show(session: None, name: Name = None) -> View:
-    """Show the source and the parameters of a playbook.
+    """Show the YAML text and the parameters of a playbook.
 
     \b
     Example:

@@ -205,10 +205,10 @@ def lacking(api: str) -> NotOffered:
     """The refusal where a cluster does not offer `api`: one sentence with the Apache Kafka release that does."""
     key = BY_NAME[api].key
     if key >= OWN_KEYS:
-        return NotOffered(f"this cluster does not offer {api} (key {key}); only logctl nodes offer it")
+        return NotOffered(f"this cluster does not offer {api} (API key {key}); only logctl nodes offer it")
     since = CAPABILITIES[api].since
     return NotOffered(
-        f"this cluster does not offer {api} (key {key}), which was added in Apache Kafka {since}",
+        f"this cluster does not offer {api} (API key {key}), which was added in Apache Kafka {since}",
         "run `logctl cluster capabilities` to list the supported APIs",
     )
 
@@ -225,7 +225,7 @@ def need(cluster: Cluster, api: str, deadline: Deadline) -> None:
     lowest, highest = offered
     if lowest > ours.highest or highest < BY_NAME[api].request.versions.lowest:
         raise NotOffered(
-            f"this cluster offers {api} (key {key}) in versions {lowest} to {highest}, but logctl supports "
+            f"this cluster offers {api} (API key {key}) in versions {lowest} to {highest}, but logctl supports "
             f"versions {ours}",
             f"upgrade logctl: a newer release may support the cluster's versions of the {api} API"
             if lowest > ours.highest
@@ -251,12 +251,12 @@ class Offer(NamedTuple):
         """What the cluster can or cannot do, and what an operator misses by it."""
         about = self.capability
         if not self.lacked_by:
-            return f"the cluster offers {self.api} to {about.called}"
+            return f"the cluster offers the {self.api} API to {about.called}"
         if self.offered_by:
             brokers = ", ".join(str(one) for one in self.lacked_by)
             word = "broker" if len(self.lacked_by) == 1 else "brokers"
-            return f"the cluster offers {self.api} to {about.called}, but not on {word} {brokers}"
-        return f"the cluster does not offer {self.api} to {about.called} (added in Apache Kafka {about.since})"
+            return f"the cluster offers the {self.api} API to {about.called}, but not on {word} {brokers}"
+        return f"the cluster does not offer the {self.api} API to {about.called} (added in Apache Kafka {about.since})"
 
 
 def offers(served: Mapping[int, Mapping[int, tuple[int, int]]], *, everything: bool = False) -> list[Offer]:

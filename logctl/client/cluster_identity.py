@@ -19,6 +19,6 @@ class ExpectedCluster:
             self._cluster_id = cluster_id
         if cluster_id != self._cluster_id:
             raise Unreachable(
-                f"{address} now serves cluster {cluster_id}, not the {self._role} cluster {self._cluster_id}",
-                f"make the {self._role} cluster reachable at {address} again",
+                f"{address} now serves cluster {cluster_id}, not the mirror's {self._role} cluster {self._cluster_id}",
+                f"make the mirror's {self._role} cluster reachable at {address} again",
             )

@@ -286,7 +286,9 @@ def _configured(cluster: Cluster, kind: str, deadline: Deadline) -> list[str]:
 
     need(cluster, "ListConfigResources", deadline)
     if kind != "client-metrics" and newest(cluster, "ListConfigResources", deadline) < _ALL_KINDS_SINCE:
-        raise NotOffered(f"this cluster cannot list {kind} config resources; that needs Apache Kafka 4.1 or later")
+        raise NotOffered(
+            f"this cluster cannot list config resources of type {kind}; that needs Apache Kafka 4.1 or later"
+        )
     response = cluster.ask(ListConfigResourcesRequest(resource_types=[_TYPES[kind]]), deadline)
     if response.error_code:
         raise refusal("cannot list config resources", response.error_code)

@@ -187,7 +187,7 @@ class Client:
             assert call.link is not None
             call.link.give_up(deadline.limit)
         if call.sent and isinstance(call.error, Unreachable):
-            raise Lost(f"{call.error.message} after {call.name} was sent", call.error.hint)
+            raise Lost(f"{call.error.message} after the {call.name} request was sent", call.error.hint)
         return call.result()
 
     def entrance(self, deadline: Deadline, addresses: Sequence[Address] = ()) -> Address:

@@ -273,7 +273,7 @@ class Link:
         silence = self.explain_silence()
         for call in self._waiting():
             if call.sent:
-                call.error = DeadlineExceeded(f"{silence}: {call.name} was sent and not answered {limit}")
+                call.error = DeadlineExceeded(f"{silence}: the {call.name} request was sent and not answered {limit}")
             else:
                 call.error = Unreachable(self.explain_silence(limit))
         self.close()

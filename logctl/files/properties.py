@@ -88,7 +88,7 @@ def _pair(line: str, number: int, source: str) -> Pair:
     name = _unescaped(line[:end], where)
     hint = "write each property on its own line as name=value"
     if not name:
-        raise UsageError(f"{where}: there is no name before the separator (= or :)", hint)
+        raise UsageError(f"{where}: there is no property name before the separator (= or :)", hint)
     if len(name) > _NAME_MAX:
         raise UsageError(f"{where}: the property name has over {_NAME_MAX} characters", hint)
     return Pair(name, _unescaped(rest, where), number)

@@ -14,7 +14,9 @@ from logctl.jvm.jar_folder import fill_jar_folder, missing_jar
 from logctl.jvm.maven import Coordinates, MavenRequest, Progress
 
 PLUGIN_VERSION: Final = "1.0.0"
-_WITHOUT_MAVEN: Final = "unpack the plugin into a folder DIR and pass -c 'remote.log.storage.manager.class.path=DIR/*'"
+_WITHOUT_MAVEN: Final = (
+    "unpack the tiered storage plugin into a folder DIR and pass -c 'remote.log.storage.manager.class.path=DIR/*'"
+)
 
 
 def plugin_folder() -> Path:

@@ -169,7 +169,7 @@ def held_back_acls(target: Cluster, definition: MirrorDefinition, deadline: Dead
 def read_acls(cluster: Cluster, side: str, deadline: Deadline) -> set[AccessControlEntry]:
     response = cluster.ask(DescribeAclsRequest(ANY, None, ANY, None, None, ANY, ANY), deadline)
     if response.error_code:
-        hint = f"grant the mirror's user Describe on the {side} cluster"
+        hint = f"grant the mirror's user the Describe permission on the {side} cluster"
         if response.error_code == errors.SECURITY_DISABLED:
             hint = (
                 f"the {side} cluster has no authorizer; set authorizer.class.name there, "

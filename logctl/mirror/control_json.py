@@ -43,7 +43,7 @@ def reading(mirror: str, kind: str) -> Iterator[None]:
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
         reason = f"the record lacks the field {error}" if isinstance(error, KeyError) else error
         raise UnreadableControl(
-            f"cannot read the {kind} record of mirror {mirror}: {reason}",
+            f"cannot read the stored '{kind}' record of mirror {mirror}: {reason}",
             "use the version of logctl that runs the mirror, or a later one",
         ) from None
 

@@ -66,7 +66,7 @@ def explain_denials(failures: Failures, side: Literal["source", "target"]) -> No
         keys = [key for key in keys if not failures[key].hint]
         explained = AccessDenied(
             f"the {side} cluster denies {denied} {named_groups([key.removeprefix('group ') for key in keys])}",
-            f"grant {right} on {resources} on the {side}, "
+            f"grant {right} on {resources} to the mirror's user on the {side} cluster, "
             "or choose the groups with --group and --exclude-group of `logctl mirror run`",
         )
         explained.kafka_name = code

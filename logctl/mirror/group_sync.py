@@ -257,7 +257,8 @@ class GroupSync:
 
 def _in_use(group: str, evidence: str) -> GroupActiveOnTarget:
     return GroupActiveOnTarget(
-        f"group {group} has {evidence} on the target, so the mirror did not copy the group's offsets from the source",
+        f"group {group} has {evidence} on the target cluster, so the mirror did not copy the group's offsets from the "
+        "source cluster",
         f"if group {group} must continue from the source cluster's offsets, stop the group's consumers and delete the "
         "group on the target cluster",
     )

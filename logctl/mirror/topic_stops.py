@@ -52,7 +52,7 @@ def harmful_setting(target_topic: str, harm: str, reason: str) -> PartitionStop:
 def too_few_partitions(target_topic: str, present: int, needed: int) -> PartitionStop:
     return PartitionStop(
         StopCause.FOREIGN_RECORDS,
-        f"topic {target_topic} on the target has records that the mirror did not write, and only {present} of "
+        f"topic {target_topic} on the target cluster has records that the mirror did not write, and only {present} of "
         f"the source topic's {needed} partitions",
         f"delete topic {target_topic} on the target cluster, or run "
         f"`logctl topic alter {target_topic} --partitions {needed}` there",
@@ -71,15 +71,15 @@ def source_deleted(topic: str, target_topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.SOURCE_DELETED,
         f"topic {topic} was deleted on the source cluster",
-        f"delete topic {target_topic} on the target too, or keep it and run the mirror with --exclude {topic}",
+        f"delete topic {target_topic} on the target cluster too, or keep it and run the mirror with --exclude {topic}",
     )
 
 
 def partitions_await_resume(topic: str) -> PartitionStop:
     return PartitionStop(
         StopCause.SOURCE_RECREATED,
-        f"topic {topic} was created again on the source with more partitions; the mirror adds the new partitions "
-        "on the target only after you resume copying the existing partitions",
+        f"topic {topic} was created again on the source cluster with more partitions; the mirror adds the new "
+        "partitions on the target cluster only after you resume copying the existing partitions",
         f"run `logctl mirror resume {topic}` to resume copying the topic",
     )
 

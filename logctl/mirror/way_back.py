@@ -38,8 +38,8 @@ def opposite_mirrors(
             control = read_control(source, name, deadline)
         except AccessDenied:
             problems.append(
-                f"cannot check whether mirror {name} copies from this mirror's target to its source, "
-                f"which would be a loop: grant Read on topic {control_topic(name)} on the source"
+                f"cannot check whether mirror {name} copies from this mirror's target cluster to its source cluster, "
+                f"which would be a loop: grant Read on topic {control_topic(name)} on the source cluster"
             )
             continue
         definition = control.definition
@@ -125,9 +125,9 @@ def records_left_out(partition: TopicPartition, first: CopyPosition) -> Partitio
         return None
     return PartitionStop(
         StopCause.RECORDS_LEFT_OUT,
-        f"on the source, partition {number} of {topic} has up to {records:,} record{'s' * (records > 1)} within "
-        f"offsets {start} to {end - 1} that the target lacks (an earlier mirror continued despite this difference "
-        "after `logctl mirror resume`); this mirror would leave them out, "
+        f"on the source cluster, partition {number} of {topic} has up to {records:,} record{'s' * (records > 1)} "
+        f"within offsets {start} to {end - 1} that the target lacks (an earlier mirror continued despite this "
+        "difference after `logctl mirror resume`); this mirror would leave them out, "
         f"because it starts at source offset {first.source_offset}",
         f"for a complete copy, stop the mirror and delete topic {topic} on the target cluster, with any records that "
         f"only the target has; or run `logctl mirror resume {topic}` to continue without the missing records within "

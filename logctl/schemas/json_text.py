@@ -35,7 +35,7 @@ def read_json(text: str) -> Any:
     except _BadNumber as error:
         number = error.args[0]
         offset = next((token.start() for token in _TOKEN.finditer(text) if token[0].startswith(number)), 0)
-        raise _invalid(text, offset, f"the number {shortened(number)} is out of range") from None
+        raise _invalid(text, offset, f"the number {shortened(number)} in the schema is out of range") from None
     except UnicodeEncodeError as error:
         offset = text.lower().find(ascii(error.object[error.start])[1:-1])
         raise _invalid(text, offset, "a JSON string has half of a UTF-16 surrogate pair") from None

@@ -90,7 +90,8 @@ def require_library(module: str, package: str) -> None:
     try:
         import_module(module)
     except ImportError:
-        raise MissingLibrary(f"the package {package} is missing; install it with: {install_command(package)}") from None
+        message = f"the Python package {package} is missing; install it with: {install_command(package)}"
+        raise MissingLibrary(message) from None
 
 
 def shortened(text: str, limit: int = 80) -> str:

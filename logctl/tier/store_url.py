@@ -136,7 +136,7 @@ def _parameters(parts: SplitResult) -> dict[str, str]:
         found[name] = value
     if "sse_kms_key_id" in found and not found.get("sse", "").startswith("aws:kms"):
         hint = "add &sse=aws:kms to the remote store's URL"
-        raise UsageError("the parameter sse_kms_key_id has no effect without sse=aws:kms", hint)
+        raise UsageError("sse_kms_key_id in the remote store's URL has no effect without sse=aws:kms", hint)
     return found
 
 

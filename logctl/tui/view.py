@@ -60,7 +60,8 @@ class ResourceView:
     def __init__(self, store: ReadingStore, argument: str = "") -> None:
         """Raises UsageError for an argument that is missing or means nothing."""
         if self.needs and not argument:
-            raise UsageError(f"{self.name}: no {self.needs} was named", f"type :{self.name} {self.needs.upper()}")
+            hint = f"type :{self.name} {self.needs.upper()}"
+            raise UsageError(f"no {self.needs} was named for the {self.name} view", hint)
         self.store = store
         self.argument = argument
 

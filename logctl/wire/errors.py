@@ -266,7 +266,9 @@ UNACCEPTABLE_CREDENTIAL = _final(93, "UNACCEPTABLE_CREDENTIAL", "The new SCRAM c
 INCONSISTENT_VOTER_SET = _final(
     94, "INCONSISTENT_VOTER_SET", "The request's sender and receiver have different lists of quorum voters"
 )
-INVALID_UPDATE_VERSION = _final(95, "INVALID_UPDATE_VERSION", "The feature cannot be set to the requested level")
+INVALID_UPDATE_VERSION = _final(
+    95, "INVALID_UPDATE_VERSION", "The cluster feature cannot be set to the requested feature level"
+)
 FEATURE_UPDATE_FAILED = _final(96, "FEATURE_UPDATE_FAILED", "The cluster's feature levels could not be changed")
 PRINCIPAL_DESERIALIZATION_FAILURE = _final(
     97, "PRINCIPAL_DESERIALIZATION_FAILURE", "The client's principal in a forwarded request could not be read"

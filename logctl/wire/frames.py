@@ -43,7 +43,7 @@ def read_request_header(buffer: Buffer, position: int = 0) -> tuple[RequestHeade
         if length >= 0:
             end = position + length
             if end > len(buffer):
-                raise MalformedMessage("the client id runs past the end of the request")
+                raise MalformedMessage("the client id in the request header runs past the end of the request")
             client_id = str(buffer[position:end], "utf-8")
             position = end
     except (struct.error, UnicodeDecodeError) as problem:

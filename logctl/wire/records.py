@@ -348,7 +348,7 @@ def _skim_record(data: bytes, start: int) -> tuple[int, bool, int]:
     delta, at = read_varint(data, at + 1)
     key_length, at = read_varint(data, read_varint(data, at)[1])
     if key_length < -1 or max(key_length, 0) + 2 > end - at:
-        raise InvalidRecord(f"The key length {key_length} is invalid: the record has {end - at} bytes left")
+        raise InvalidRecord(f"A record's key length {key_length} is invalid: the record has {end - at} bytes left")
     return (delta << 1) ^ (delta >> 63), key_length >= 0, end
 
 
@@ -408,7 +408,7 @@ def read_header_section(section: bytes) -> Headers:
 def read_headers(data: memoryview, position: int, end: int, count: int) -> tuple[Headers, int]:
     """The `count` headers of a record that ends at `end`, and the position behind them."""
     if count < 0 or count * 2 > end - position:
-        raise InvalidRecord(f"The header count {count} is invalid: the record has {end - position} bytes left")
+        raise InvalidRecord(f"A record's header count {count} is invalid: the record has {end - position} bytes left")
     found: list[tuple[str, bytes | None]] = []
     for _ in range(count):
         name, position = _bytes(data, position, end)

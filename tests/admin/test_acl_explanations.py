@@ -103,8 +103,8 @@ def test_a_right_on_the_cluster() -> None:
     [
         (([], [], ["read"], [("topic", "t")]), "explained for exactly one principal"),
         ((["User:a", "User:b"], [], ["read"], [("topic", "t")]), "explained for exactly one principal"),
-        ((["User:a"], [], [], [("topic", "t")]), "requires an operation and a resource"),
-        ((["User:a"], [], ["write"], [("group", "g")]), "write does not apply to a group"),
+        ((["User:a"], [], [], [("topic", "t")]), "requires an ACL operation and a resource"),
+        ((["User:a"], [], ["write"], [("group", "g")]), "'write' does not apply to the resource type 'group'"),
         ((["a"], [], ["read"], [("topic", "t")]), "'a' is not a valid principal"),
     ],
 )

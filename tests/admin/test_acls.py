@@ -90,7 +90,7 @@ def test_different_rules_have_different_texts() -> None:
 )
 def test_apaches_spellings_are_understood(what: str, given: str, word: str) -> None:
     assert word_from(what, given) == word
-    with pytest.raises(UsageError, match=f"not a valid {what}"):
+    with pytest.raises(UsageError, match=f"not a valid ACL {what}"):
         word_from(what, given + "x")
 
 
@@ -100,12 +100,12 @@ def test_apaches_spellings_are_understood(what: str, given: str, word: str) -> N
         (rule("alice"), "'alice' is not a valid principal"),
         (rule("User:"), "is not a valid principal"),
         (rule(name=""), "needs a topic name"),
-        (rule(operation="cluster-action"), "cluster-action does not apply to a topic"),
-        (rule(operation="write", kind="group"), "write does not apply to a group"),
+        (rule(operation="cluster-action"), "'cluster-action' does not apply to the resource type 'topic'"),
+        (rule(operation="write", kind="group"), "'write' does not apply to the resource type 'group'"),
         (rule(pattern="match"), "'literal' or 'prefixed'"),
         (rule(permission="any"), "must be allow or deny"),
         (rule(kind="cluster", name="mine", operation="alter"), "must have the resource name kafka-cluster"),
-        (rule(kind="any"), "not a valid resource type"),
+        (rule(kind="any"), "not a valid ACL resource type"),
     ],
 )
 def test_a_meaningless_rule_is_refused_before_any_request(one: Rule, sentence: str) -> None:

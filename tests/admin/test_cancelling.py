@@ -50,7 +50,7 @@ def test_a_request_without_an_answer_is_not_waited_for_and_the_client_goes_on(de
         address = client.entrance(Deadline(10))
         answer = cluster._metadata
         cluster.answer("Metadata", lambda request, version: SILENCE)
-        sentence = "Metadata was sent and not answered before the operation was cancelled"
+        sentence = "the Metadata request was sent and not answered before the operation was cancelled"
         with ends_soon(), pytest.raises(DeadlineExceeded, match=sentence):
             client.ask(address, MetadataRequest(topics=[]), deadline)
         cluster.answer("Metadata", answer)

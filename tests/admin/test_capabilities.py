@@ -44,7 +44,7 @@ def test_a_missing_api_is_reported_with_the_release_that_has_it() -> None:
         with pytest.raises(NotOffered) as refused:
             need(cluster, "DescribeQuorum", Deadline(10))
     assert refused.value.message == (
-        "this cluster does not offer DescribeQuorum (key 55), which was added in Apache Kafka 2.8"
+        "this cluster does not offer DescribeQuorum (API key 55), which was added in Apache Kafka 2.8"
     )
 
 
@@ -67,12 +67,13 @@ def test_brokers_that_differ_are_named() -> None:
     metadata, elections = BY_NAME["Metadata"].key, BY_NAME["ElectLeaders"].key
     found = {one.api: one for one in offers({1: {metadata: (0, 9), elections: (0, 2)}, 2: {metadata: (1, 13)}})}
     assert found["Metadata"].versions == (1, 9)
-    assert found["Metadata"].sentence == "the cluster offers Metadata to list brokers, topics and leaders"
+    assert found["Metadata"].sentence == "the cluster offers the Metadata API to list brokers, topics and leaders"
     assert found["ElectLeaders"].sentence == (
-        "the cluster offers ElectLeaders to elect leaders of partitions, but not on broker 2"
+        "the cluster offers the ElectLeaders API to elect leaders of partitions, but not on broker 2"
     )
     assert found["OffsetDelete"].sentence == (
-        "the cluster does not offer OffsetDelete to delete a group's offsets of a topic (added in Apache Kafka 2.4)"
+        "the cluster does not offer the OffsetDelete API to delete a group's offsets of a topic "
+        "(added in Apache Kafka 2.4)"
     )
     assert "Vote" not in found
 

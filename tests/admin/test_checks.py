@@ -545,7 +545,7 @@ def test_a_missing_api_is_reported_and_no_fault() -> None:
     }
     assert verdict(found) == "healthy"
     assert found[0].sentence == (
-        "the health check could not run: this cluster does not offer DescribeQuorum (key 55), "
+        "the health check could not run: this cluster does not offer DescribeQuorum (API key 55), "
         "which was added in Apache Kafka 2.8"
     )
 

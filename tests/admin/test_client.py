@@ -172,7 +172,7 @@ def test_a_broker_that_does_not_answer_one_request_leaves_its_outcome_unknown() 
         cluster.answer("Metadata", lambda request, version: SILENCE)
         error = refused(cluster.bootstrap, timeout_s=0.3)
     assert isinstance(error, DeadlineExceeded)
-    assert "Metadata was sent and not answered" in error.message
+    assert "the Metadata request was sent and not answered" in error.message
 
 
 def test_a_broken_connection_is_distinguished_from_a_refused_one() -> None:
@@ -198,7 +198,7 @@ def test_a_call_does_not_wait_for_an_earlier_one_that_timed_out() -> None:
         default = cluster._metadata
         cluster.answer("Metadata", lambda request, version: answers.pop() if answers else default(request, version))
         address = client.entrance(Deadline(10))
-        with pytest.raises(DeadlineExceeded, match=r"Metadata was sent and not answered within 0\.2 s"):
+        with pytest.raises(DeadlineExceeded, match=r"the Metadata request was sent and not answered within 0\.2 s"):
             client.ask(address, MetadataRequest(topics=[]), Deadline(0.2))
         assert API[MetadataRequest.api_key].key in client.versions(address)
         assert client.ask(address, MetadataRequest(topics=[]), Deadline(10)).cluster_id == "scripted"

@@ -287,7 +287,7 @@ def test_a_broker_that_hangs_up_over_a_change_leaves_its_outcome_in_doubt() -> N
 def test_a_cluster_that_cannot_change_single_settings_is_reported() -> None:
     with ScriptedCluster(1) as scripted, Client(parse_addresses(scripted.bootstrap)) as client:
         arguments = {"kind": "topic", "name": "a", "changes": {"a": "2"}}
-        with pytest.raises(OperationFailed, match=r"does not offer IncrementalAlterConfigs \(key 44\).*Kafka 2\.3"):
+        with pytest.raises(OperationFailed, match=r"does not offer IncrementalAlterConfigs \(API key 44\).*Kafka 2\.3"):
             change_settings(Cluster(client), arguments, Deadline(5), False)
 
 

@@ -111,7 +111,7 @@ def test_a_disruptive_plan_stops_at_the_first_failure(cluster: Cluster, tmp_path
     _, error = run_plan(fake_resources.painting("a", "b", risk=Risk.DISRUPTIVE), cluster, Journal(tmp_path))
     assert fake_resources.painted["b"] == WHITE
     assert isinstance(error, OperationFailed)
-    assert "the step was not started: paint b red: the step is disruptive, and an earlier step" in error.message
+    assert "the plan step was not started: paint b red: the step is disruptive, and an earlier step" in error.message
 
 
 def test_a_step_that_is_skipped_after_a_lost_answer_names_that_cause(cluster: Cluster, tmp_path: Path) -> None:
@@ -212,7 +212,7 @@ def test_a_closed_gate_stops_a_plan_before_its_first_step(
     journal = Journal(tmp_path)
     events, error = run_plan(fake_resources.painting("a", "b", gates=("under-replicated",)), cluster, journal)
     assert isinstance(error, Declined)
-    assert error.message == "the step was not started (paint a red); reason: topic orders: 3 replicas are behind"
+    assert error.message == "the plan step was not started (paint a red); reason: topic orders: 3 replicas are behind"
     assert names(events, ItemFailed) == ["a", "b"]
     assert fake_resources.painted["a"] == WHITE
 

@@ -84,7 +84,7 @@ def test_what_may_lose_something_is_destructive() -> None:
 
 def test_what_is_so_already_is_left_alone() -> None:
     plan = ChangeFeatures({"group.version": 1}).plan(at(1))
-    assert (plan.steps, plan.notes) == ((), ("group.version is already at level 1",))
+    assert (plan.steps, plan.notes) == ((), ("feature group.version is already at level 1",))
 
 
 @pytest.mark.parametrize(
@@ -93,12 +93,12 @@ def test_what_is_so_already_is_left_alone() -> None:
         (
             ChangeFeatures({"group.version": 0}),
             at(1),
-            "group.version is at level 1, which is above the requested level 0",
+            "feature group.version is at level 1, which is above the requested level 0",
         ),
         (
             ChangeFeatures({"group.version": 2}, LOWER),
             at(1),
-            "group.version is at level 1, which is below the requested level 2",
+            "feature group.version is at level 1, which is below the requested level 2",
         ),
         (ChangeFeatures({"group.version": 3}), at(1), "the brokers support levels 0 to 2"),
         (

@@ -98,7 +98,8 @@ def test_a_node_does_not_join_what_it_would_not_understand() -> None:
     welcome(levels={"metadata.version": 30, "kraft.version": 1}).refuse_unable(able)
     with pytest.raises(
         Declined,
-        match=r"runs transaction\.version at level 2, but logctl's bundled broker does not support this feature",
+        match=r"runs feature transaction\.version at level 2, "
+        r"but logctl's bundled broker does not support this feature",
     ):
         welcome(levels={"transaction.version": 2}).refuse_unable(able)
     with pytest.raises(Declined, match=r"at level 31 .*, but logctl's bundled broker supports levels 7 to 30"):

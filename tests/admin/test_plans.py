@@ -68,7 +68,7 @@ def test_what_exists_in_another_shape_is_accepted_with_a_warning_for_each_differ
     assert not plan.steps
     assert plan.warnings == (
         "topic a has partition count 2, not the requested 3",
-        "topic a has retention.ms=7, not the requested 5",
+        "topic a has retention.ms=7, not the requested retention.ms=5",
     )
 
 

@@ -119,7 +119,7 @@ def test_java_agrees_with_that(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "complaint"),
     [
-        ("a=1\n\n = 2\n", "line 3: there is no name"),
+        ("a=1\n\n = 2\n", "line 3: there is no property name"),
         ("a=1\nb=\\u12\n", r"line 2: \\u is not followed"),
         ("b=\\u12_4\n", r"line 1: \\u is not followed"),
     ],

@@ -85,7 +85,7 @@ def test_a_setting_without_a_value_suggests_config_unset_only_for_kafka_settings
     ("lifetime", "message"), [("soon", "is not a duration"), ("0s", "is too short"), ("9999999999w", "is too long")]
 )
 def test_a_wrong_token_lifetime_is_refused_with_its_cause(lifetime: str, message: str) -> None:
-    with pytest.raises(UsageError, match=f"the token period '{lifetime}' {message}"):
+    with pytest.raises(UsageError, match=f"the delegation token period '{lifetime}' {message}"):
         find("token", "create").operation({**find("token", "create").example, "lifetime": lifetime})
 
 

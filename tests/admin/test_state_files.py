@@ -99,11 +99,11 @@ WRONG = {
     ),
     "operation": (
         "owner: a\nacls:\n- {principal: 'User:a', resource_type: topic, resource_name: x, operation: reed}\n",
-        r"1.yaml:3: acls\[0\].operation: 'reed' is not a valid operation",
+        r"1.yaml:3: acls\[0\].operation: 'reed' is not a valid ACL operation",
     ),
     "operation of another resource": (
         "owner: a\nacls:\n- {principal: 'User:a', resource_type: group, resource_name: x, operation: write}\n",
-        r"1.yaml:3: acls\[0\]: operation write does not apply to a group",
+        r"1.yaml:3: acls\[0\]: the ACL operation 'write' does not apply to the resource type 'group'",
     ),
     "principal": (
         "owner: a\nacls:\n- {principal: a, resource_type: group, resource_name: x, operation: read}\n",
@@ -162,7 +162,8 @@ def test_a_misspelt_field_suggests_the_right_one() -> None:
 
 def test_two_owners_cannot_have_one_thing() -> None:
     orders = "owner: orders\ntopics: [{name: shared}]\n"
-    with pytest.raises(UsageError, match=r"topic shared is claimed by two owners: orders \(1.yaml:2\) and payments"):
+    twice = r"topic shared is declared in the state files of two owners: orders \(1.yaml:2\) and payments"
+    with pytest.raises(UsageError, match=twice):
         declared(orders, "owner: payments\ntopics: [{name: shared}]\n")
     claimed = "claimed by two owners: it is declared under `owner: orders`, but matches `scope.topics` of "
     with pytest.raises(UsageError, match=f"{claimed}`owner: payments`"):
@@ -193,7 +194,7 @@ def test_files_and_folders(tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="not valid UTF-8"):
         load_state([str(tmp_path / "bytes.yaml")])
     (tmp_path / "nothing.yaml").write_text("# later\n")
-    with pytest.raises(UsageError, match="no resources are declared"):
+    with pytest.raises(UsageError, match="no topics, ACLs or other resources are declared"):
         load_state([str(tmp_path / "nothing.yaml")])
 
 

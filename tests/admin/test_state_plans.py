@@ -90,7 +90,7 @@ def test_what_is_missing_is_created_and_what_differs_is_changed_as_one_change_of
 
 def test_what_is_as_declared_is_nothing_to_do() -> None:
     plan = state(TOPICS).plan(seen(topic("a-1", 3, {"retention.ms": "5"}), topic("a-2", 9, {"x": "1"})))
-    assert (plan.steps, plan.warnings, plan.notes) == ((), (), ("the cluster already matches the declared state",))
+    assert (plan.steps, plan.warnings, plan.notes) == ((), (), ("the cluster already matches the state files",))
 
 
 LIVE = (topic("a-1", 3, {"retention.ms": "5", "segment.ms": "9"}), topic("a-2"), topic("a-3"), topic("b-1"))

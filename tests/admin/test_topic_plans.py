@@ -119,7 +119,7 @@ def test_throttles_of_a_move_are_not_taken_over() -> None:
     plan = CloneTopic("a", "b").plan(snapshot(topic("a", 1, throttled)))
     assert plan.changes[0].after == {"partitions": 1, "replication_factor": 1, "configs": {"retention.ms": "7"}}
     assert any(
-        "leader.replication.throttled.replicas of a, which is a temporary reassignment throttle" in warning
+        "leader.replication.throttled.replicas of topic a: this setting is a temporary reassignment throttle" in warning
         for warning in plan.warnings
     )
 

@@ -89,7 +89,7 @@ def test_the_older_request_replaces_the_whole_set(node: Assembled, version: int)
         ("", "cordoned.log.dirs", "/x", "cordoned.log.dirs must be set on one broker at a time; name the broker"),
         ("1", "ssl.keystore.type", "PEM", "set for one listener at a time: listener.name.NAME.ssl.keystore.type"),
         ("7", "message.max.bytes", "5", "The config change for broker 7 was sent to broker 1; send it to broker 7"),
-        ("x", "message.max.bytes", "5", "A broker must be named by its id, not by 'x'"),
+        ("x", "message.max.bytes", "5", "A config change must name a broker by its id, not by 'x'"),
     ],
 )
 def test_what_a_broker_refuses(node: Assembled, broker: str, name: str, value: str, says: str) -> None:

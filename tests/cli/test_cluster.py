@@ -83,7 +83,7 @@ def test_without_the_api_the_quorum_is_one_sentence(scripted: ScriptedCluster) -
     done = logctl(scripted, "cluster", "quorum")
     assert (done.code, done.out) == (1, "")
     assert done.err.startswith(
-        "error: this cluster does not offer DescribeQuorum (key 55), which was added in Apache Kafka 2.8\n"
+        "error: this cluster does not offer DescribeQuorum (API key 55), which was added in Apache Kafka 2.8\n"
     )
 
 
@@ -111,7 +111,7 @@ def test_brokers_that_differ_are_shown(scripted: ScriptedCluster) -> None:
     found = document(logctl(scripted, "cluster", "capabilities", "-o", "json"))["capabilities"]
     [deletes] = [one for one in found if one["name"] == "DeleteTopics"]
     assert (deletes["offered"], deletes["lacked_by"]) == ("partly", [1])
-    assert deletes["sentence"] == "the cluster offers DeleteTopics to delete topics, but not on broker 1"
+    assert deletes["sentence"] == "the cluster offers the DeleteTopics API to delete topics, but not on broker 1"
 
 
 def test_waiting_reports_the_last_checks_that_had_time_to_finish(scripted: ScriptedCluster) -> None:

@@ -115,7 +115,7 @@ def test_a_name_that_was_meant_is_suggested(logctl: Logctl, topic: str) -> None:
         (["unset", "--topic", "a"], "no setting was named"),
         (["list", "--entity-type", "users", "--entity-name", "a"], "--entity-type users: use `logctl user`"),
         (["list", "--entity-type", "moons", "--entity-name", "a"], "expected one of topics, brokers"),
-        (["list", "--entity-type", "topics", "--entity-default"], "topics have no default entity"),
+        (["list", "--entity-type", "topics", "--entity-default"], "the entity type 'topics' has no default entity"),
         (["diff", "--topic", "a"], "only one was named"),
         (["diff", "--entity-type", "topics"], "but 0 were named"),
         (["append", "--topic", "a", "cleanup.policy="], "no value was given to append"),

@@ -330,8 +330,8 @@ def test_positions_are_copied_in_the_topics_named(logctl: Logctl, bootstrap: str
 @pytest.mark.parametrize(
     ("flags", "said"),
     [
-        (("--state", "stabel"), "--state stabel: there is no such state\nhint: choose from: Stable, Empty"),
-        (("--type", "classic,shar"), "--type shar: there is no such type\nhint: choose from: classic, consumer"),
+        (("--state", "stabel"), "--state stabel: there is no such group state\nhint: choose from: Stable, Empty"),
+        (("--type", "classic,shar"), "--type shar: there is no such group type\nhint: choose from: classic, consumer"),
     ],
 )
 def test_a_misspelt_filter_is_named(logctl: Logctl, flags: tuple[str, str], said: str) -> None:

@@ -217,7 +217,8 @@ def test_a_second_node_on_the_same_folder_is_refused(data: Path, port: int, tmp_
     config.write_text(f"node.id=1\nlog.dirs={data}/node-1\nlisteners=PLAINTEXT://127.0.0.1:{free_port()}\n")
     done = run("node", "start", "--config", str(config))
     assert done.code == 5
-    assert f"error: another node uses {data}/node-1: process {local_nodes.nodes_in(data)[0].pid}" in done.err
+    holder = local_nodes.nodes_in(data)[0].pid
+    assert f"error: another node uses the log directory {data}/node-1: process {holder}" in done.err
 
 
 def test_a_folder_that_cannot_be_made_is_reported(port: int) -> None:
@@ -232,7 +233,7 @@ def test_a_folder_with_other_files_is_not_changed(data: Path, port: int) -> None
     (data / "node-1" / "thesis.txt").write_text("precious")
     done = up(data, port)
     assert done.code == 2
-    assert f"error: {data}/node-1 has no meta.properties but is not empty: it holds thesis.txt" in done.err
+    assert f"error: {data}/node-1 has no meta.properties but is not empty: it holds 'thesis.txt'" in done.err
     assert (data / "node-1" / "thesis.txt").read_text() == "precious"
 
 

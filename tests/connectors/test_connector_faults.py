@@ -112,7 +112,7 @@ def test_undo_refuses_a_local_registry_with_another_topic_at_the_same_url(worker
 def test_offsets_that_a_refused_request_has_moved_are_reported_and_restored(worker):
     result = worker.logctl("connector set-offsets out t:0=5 nosuch:0=5 -y")
     assert (result.code, worker.offsets) == (4, {"t": 5})
-    unchecked = "the given partitions and offsets were not checked against the brokers"
+    unchecked = "the partitions and offsets given for connector out were not checked against the brokers"
     assert f"{unchecked}: no Kafka cluster was named" in result.err
     assert "the request changed the offsets of connector out in only 1 of 2 partitions: t:0" in result.err
     assert "not changed: nosuch:0: the Connect worker refused" in result.err

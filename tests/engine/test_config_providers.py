@@ -54,7 +54,7 @@ def test_each_provider_of_apache_puts_its_value_in_place(place: Path) -> None:
         ("${env:NO_SUCH}/a", "log.dirs refers to ${env:NO_SUCH}, but the environment variable NO_SUCH is not set"),
         ("${env:SECRET}", "allowlist.pattern does not allow the environment variable"),
         ("${env:/etc:DATA}", "the environment provider does not accept a path"),
-        ("${file:PLACE/place.properties:zone}", "place.properties has no property zone"),
+        ("${file:PLACE/place.properties:zone}", "place.properties has no property named zone"),
         ("${file:PLACE/none:zone}", "none cannot be read: no such file or directory"),
         ("${vault:DATA}", "config.providers does not list the provider 'vault'"),
         ("${bare:DATA}", "config.providers.bare.class is not set"),

@@ -72,12 +72,12 @@ def test_a_value_has_the_type_of_its_setting() -> None:
             "log.cleanup.policy cannot be 'delete,burn': each entry must be one of compact",
         ),
         ("log.cleaner.min.cleanable.ratio", "1.5", "log.cleaner.min.cleanable.ratio cannot be '1.5': the value must"),
-        ("listeners", "localhost:9092", "'localhost:9092' is not NAME://host:port"),
+        ("listeners", "localhost:9092", "the listener 'localhost:9092' is not NAME://host:port"),
         ("listeners", "SSL://localhost:9092", "listener SSL uses TLS but has no certificate"),
         ("process.roles", "controller", "a node without the broker role may have only the listeners in"),
-        ("process.roles", "broker", "this node is not a controller, and no address of the quorum is set"),
+        ("process.roles", "broker", "this node is not a controller, and no address of the controller quorum is set"),
         ("controller.quorum.voters", "2@b:9093,3@c:9093", "this node (-1) is not among the voters"),
-        ("controller.quorum.voters", "1:a:9093", "'1:a:9093' is not ID@HOST:PORT"),
+        ("controller.quorum.voters", "1:a:9093", "the quorum voter '1:a:9093' is not ID@HOST:PORT"),
     ],
 )
 def test_a_bad_value_is_refused_with_its_place_and_its_reason(name: str, text: str, says: str) -> None:
@@ -99,9 +99,10 @@ def test_a_file_for_other_versions_works_and_unused_settings_are_reported() -> N
         ]
     )
     assert given.remarks == [
-        "server.properties:1: there is no setting 'zookeeper.connect'; it is ignored "
+        "server.properties:1: there is no setting 'zookeeper.connect'; the setting is ignored "
         "(use the broker setting names of Apache Kafka 4.4)",
-        "server.properties:2: there is no setting 'num.partition'; it is ignored (did you mean num.partitions?)",
+        "server.properties:2: there is no setting 'num.partition'; the setting is ignored "
+        "(did you mean num.partitions?)",
         "server.properties:3: super.users has no effect, because this node has no authorizer",
     ]
     assert given.integer("num.partitions") == 1

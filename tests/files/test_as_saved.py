@@ -129,7 +129,7 @@ def test_offsets_that_may_mean_another_number_are_refused(text: str, complaint: 
             r"s\.yaml:3: the text is not YAML: .*the line contains a no-break space",
         ),
         ("owner: a\nscope:\n\ttopics: []\n", r"s\.yaml:3: the text is not YAML: .*indented with a tab"),
-        ("", r"no resources are declared in .*s\.yaml"),
+        ("", r"no topics, ACLs or other resources are declared in .*s\.yaml"),
     ],
 )
 def test_what_cannot_be_seen_in_a_file_is_named(text: str, complaint: str, tmp_path: Path) -> None:

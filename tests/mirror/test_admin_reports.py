@@ -48,7 +48,7 @@ def test_the_loss_of_a_group(
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (("status", "-b", "127.0.0.1:1"), "--to and -b both name the target cluster"),
+        (("status", "-b", "127.0.0.1:1"), "--to and -b both name the mirror's target cluster"),
         (("status", "--from", "old", "--source-lost"), "--from cannot be combined with --source-lost"),
         (("failover", "--source-lost", "--quiet-period", "5s"), "--quiet-period cannot be combined with --source-lost"),
         (("failover", "--quiet-period", "soon"), "'soon' is not a duration"),

@@ -348,7 +348,7 @@ def test_a_topic_that_must_not_be_written_stops_until_the_right_is_granted(pair,
         stop = run.await_stop()
         assert (stop.cause, stop.problem) == (
             StopCause.NOT_AUTHORIZED,
-            f"the target cluster denies WRITE on topic {name}",
+            f"the target cluster denies the mirror the WRITE permission on topic {name}",
         )
         pair.target.logctl(*grant, "write")
         run.catch_up()

@@ -52,7 +52,8 @@ def test_another_cluster_at_either_address_counts_as_away(pair: ClusterPair, tmp
         exchange_data(pair.source, tmp_path / "other")
         pair.source.create("kept")
         pair.source.fill("kept", 9, first=100)
-        wait_until(lambda: "not the source cluster" in mirror.log or "created again" in mirror.log, "news", PATIENCE_S)
+        refusal = "not the mirror's source cluster"
+        wait_until(lambda: refusal in mirror.log or "created again" in mirror.log, "news", PATIENCE_S)
         assert "created again" not in mirror.log
         assert "but the source of mirror kept is" in pair.target.logctl("mirror", "groups", "kept").err
         assert "readers" in pair.target.logctl("mirror", "groups", "kept", "--source-lost").out
@@ -60,7 +61,7 @@ def test_another_cluster_at_either_address_counts_as_away(pair: ClusterPair, tmp
         exchange_data(pair.source, tmp_path / "other")
 
         exchange_data(pair.target, tmp_path / "other")
-        mirror.wait_for_log("not the target cluster")
+        mirror.wait_for_log("not the mirror's target cluster")
         assert not any("mirror" in topic for topic in pair.target.topics())
         exchange_data(pair.target, tmp_path / "other")
 

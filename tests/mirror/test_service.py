@@ -90,7 +90,7 @@ def test_a_single_pass_copies_to_the_ends_moves_groups_and_continues_later(pair)
     first = pair.run_once(*only("pass"))
     assert "copied 20 records" in first.out
     assert "4 of 4 partitions in 2 topics" in first.out
-    assert "for 1 of 1 group" in first.out
+    assert "for 1 of 1 consumer group" in first.out
     assert Committed(pair.target.address, "readers").look() == {0: 15}
     pair.source.fill("pass", 7, first=30)
     assert "copied 7 records" in pair.run_once(*only("pass")).out

@@ -39,7 +39,7 @@ def test_an_idle_instance_changes_one_record_and_keeps_the_time_of_an_old_end():
 
 @pytest.mark.parametrize("value", [b"", b"[]", b"\xff", b'{"version":1}', b'{"version":2}'])
 def test_an_unreadable_definition_is_refused_by_name(value):
-    with pytest.raises(OperationFailed, match="cannot read the definition record of mirror m"):
+    with pytest.raises(OperationFailed, match="cannot read the stored 'definition' record of mirror m"):
         _ = MirrorControl("m", {"definition": value}).definition
 
 

@@ -80,7 +80,9 @@ def test_a_taken_id_stops_its_subject_and_the_referrers_until_it_is_free(both: R
     both.source.register("fine-value", avro_record("f", name="Fine"))
     taken, referrer = both.copy("orders", "carts", "fine")
     assert "needs schema id 1, which another schema already has on the target" in taken
-    assert referrer == "subject carts-value is not copied: it refers to subject orders-value, which is not copied"
+    assert referrer == (
+        "schema subject carts-value is not copied: it refers to subject orders-value, which is not copied"
+    )
     assert versions(both.target) == [("fine-value", 1, 3), ("own", 1, 1)]
     both.target.call("DELETE", "/subjects/own")
     both.target.call("DELETE", "/subjects/own?permanent=true")

@@ -63,7 +63,7 @@ def test_arguments_can_have_the_names_of_the_commands_help() -> None:
             "  - change: topic creat\n",
             "a.yaml:4:13: cannot plan a change: `topic creat` is not a command that changes the cluster",
         ),
-        ("  - change: topic create\n    with: {topics: a, b: c}\n", "a.yaml:5:26: topic create has no argument 'b'"),
+        ("  - change: topic create\n    with: {topics: a, b: c}\n", "a.yaml:5:26: `topic create` has no argument 'b'"),
         (
             "  - change: topic create\n    with: {topics: a, partitions: many}\n",
             "a.yaml:5:35: partitions: 'many' is not a whole number",
@@ -152,8 +152,8 @@ def test_parameters_get_their_types_and_defaults() -> None:
         ({}, "playbook a needs the parameter topic: The topic."),
         ({"topic": "a b"}, "topic: 'a b' is not the name of a topic"),
         ({"topic": "a", "factor": "x"}, "factor: 'x' is not a whole number"),
-        ({"topic": "a", "factor": "0"}, "parameter factor: 0 does not meet the condition `value > 0`"),
-        ({"topic": "a", "mode": "slow"}, "parameter mode: 'slow' is not one of fast, safe"),
+        ({"topic": "a", "factor": "0"}, "playbook parameter factor: 0 does not meet the condition `value > 0`"),
+        ({"topic": "a", "mode": "slow"}, "playbook parameter mode: 'slow' is not one of fast, safe"),
         ({"topic": "a", "more": "1"}, "playbook a has no parameter 'more'"),
     ],
 )

@@ -85,7 +85,7 @@ def test_an_interrupted_formatting_is_repeated(tmp_path: Path) -> None:
 
 def test_a_directory_with_other_files_is_refused(tmp_path: Path) -> None:
     (tmp_path / "diary.txt").write_text("dear diary")
-    with pytest.raises(UsageError, match=r"is not empty: it holds diary\.txt"):
+    with pytest.raises(UsageError, match=r"is not empty: it holds 'diary\.txt'"):
         prepared(tmp_path)
     assert content(tmp_path) == {"diary.txt": b"dear diary"}
 

@@ -86,7 +86,7 @@ def test_fields_of_a_node_win_over_the_defaults() -> None:
         ("kafka-1: {listeners: ['A://:1', 'a://:2']}", "listeners has A twice"),
         ("kafka-1: {listeners: ['A://:1', 'B://:1']}", "listeners has :1 twice"),
         ("kafka-1: {settings: [a]}", "settings must be a mapping"),
-        ("kafka-1: {settings: {'a=b': c}}", "'a=b' cannot be the name of a setting"),
+        ("kafka-1: {settings: {'a=b': c}}", "'a=b' cannot be the name of a node setting"),
         ("kafka-1: {settings: {broker.rack: a}}", "broker.rack cannot be given as a setting"),
         ("kafka-1: {settings: {ssl.key.password: x}}", "ssl.key.password is a secret"),
         ("kafka-1: text", "must be a mapping of fields"),

@@ -78,5 +78,5 @@ def test_a_key_goes_on_a_line_of_its_own(known: KnownHosts) -> None:
 def test_a_damaged_line_and_a_file_that_cannot_be_written_are_named(known: KnownHosts, tmp_path: Path) -> None:
     with pytest.raises(UsageError, match="line 1: not a valid SSH host key"):
         written(known, "kafka-1 ssh-ed25519 %%%\n").keys_of("kafka-1")
-    with pytest.raises(OperationFailed, match="the host key was not recorded"):
+    with pytest.raises(OperationFailed, match="the SSH host key was not recorded"):
         KnownHosts(known.own / "below", ()).record("kafka-1", 22, KEY)

@@ -225,7 +225,7 @@ def test_a_refused_key_is_named(server: SshServer, tmp_path: Path) -> None:
     with of(server, host(server, key=str(make_key(tmp_path / "other")))) as nodes:
         error = failure(nodes.run(None, ["true"]))
     assert isinstance(error, AccessDenied)
-    assert "the server refused 1 key" in error.message
+    assert "the server refused 1 SSH key" in error.message
 
 
 def test_a_key_with_a_passphrase_asks_for_it_once(server: SshServer, tmp_path: Path) -> None:

@@ -26,7 +26,7 @@ def record(*names):
         ('{\n"type": }', "line 2, column 9: the schema is not JSON"),
         ("\n" + "[" * 100_000, "line 2: the schema is nested deeper than 128 levels"),
         ('{"a": "' + "é" * 600_000 + '"}', "the limit is 1048576"),
-        ('{"a":\n1e999}', "line 2: the number 1e999 is out of range"),
+        ('{"a":\n1e999}', "line 2: the number 1e999 in the schema is out of range"),
         ('{"a": NaN}', "line 1: the number NaN"),
         ('{"a": ' + "9" * 5000 + "}", "out of range"),
         ('{"a":\n"\\ud800"}', "line 2: a JSON string has half of a UTF-16 surrogate pair"),

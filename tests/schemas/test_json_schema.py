@@ -52,7 +52,7 @@ def reasons(reader, writer):
         ({"definitions": {"a/b": {"items": 1}}}, "#/definitions/a~1b/items"),
         ({**DRAFT_2020, "items": [TEXT]}, "#/items"),
         ({**DRAFT_4, "exclusiveMinimum": 1, "minimum": 0}, "#/exclusiveMinimum"),
-        (having(a={"pattern": "("}), '#/properties/a: the pattern "\\(" is invalid'),
+        (having(a={"pattern": "("}), '#/properties/a: the JSON schema pattern "\\(" is invalid'),
         (having(a={"$ref": "#/definitions/gone"}), r"#/properties/a/\$ref: .* is not in this schema"),
         ({"$ref": "#/components/a", "components": {"a": {"type": 1}}}, "#/components/a/type"),
         ({"$ref": "#/title", "title": "t"}, "#/title: a JSON schema must be an object"),

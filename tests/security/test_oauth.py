@@ -195,7 +195,7 @@ def test_a_command_that_fails_is_named(line, complaint):
 @pytest.mark.parametrize(
     ("line", "complaint"),
     [
-        ("logctl.oauth.token.command=echo abc", "may not set a token command"),
+        ("logctl.oauth.token.command=echo abc", "may not set an OAuth token command"),
         (
             "sasl.jaas.config=com.sun.security.auth.module.JndiLoginModule required;",
             "not a login module for OAUTHBEARER",

@@ -121,7 +121,7 @@ def test_absolute_paths_and_oversized_content_are_refused(tmp_path: Path) -> Non
         (["mysql"], "a known plugin (file, postgres, jdbc"),
         (["a:b"], "or Maven coordinates"),
         (["a:b:${env.HOME}"], "or Maven coordinates"),
-        (["file", "--name", "../x"], "cannot be the name of a plugin"),
+        (["file", "--name", "../x"], "cannot be the name of a Connect plugin"),
         (["file", "jdbc", "--name", "x"], "the same name"),
         (["a:b:1", "--repository", "https://ann:pw@127.0.0.1:1/maven"], "without a login"),
     ],

@@ -66,7 +66,7 @@ def test_classes_are_scanned_where_a_manifest_may_be_missing(settings, plugins, 
 def test_the_listener_is_on_loopback_and_has_one_source() -> None:
     assert with_listener({}, None, None) == {"listeners": "http://127.0.0.1:8083"}
     assert with_listener({"listeners.https.ssl.keystore.location": "k"}, "::1", 0)["listeners"] == "https://[::1]:0"
-    with pytest.raises(UsageError, match="cannot be combined with the worker setting 'listeners'"):
+    with pytest.raises(UsageError, match="cannot be combined with the Connect worker setting 'listeners'"):
         with_listener(OPEN, None, 8084)
 
 

@@ -109,7 +109,7 @@ def test_a_topic_that_is_not_compacted_is_in_the_log_the_list_and_health(address
     causes = run_command("cluster", "health", "-b", address, "-o", "json").json["clusters"][0]["causes"]
     [cause] = [cause for cause in causes if cause["kind"] == "service-problem"]
     for text in (log_of("connect"), run_command("service", "list").err, cause["detail"] + cause["hint"]):
-        assert "the config topic loose-configs has cleanup.policy=delete" in text
+        assert "Connect's config topic loose-configs has cleanup.policy=delete" in text
         assert "export the connectors now" in text
 
 
@@ -121,7 +121,7 @@ def test_the_watch_follows_a_topic_that_is_changed_deleted_and_created_again(add
         with open_session(ClusterTarget(address), 60) as session:
             wait_until(lambda: (watch.check(session.cluster, session.deadline) or [None])[0] == expected, str(expected))
 
-    policy, topic = ("config", "set", "--topic", "w-offset"), "the offset topic w-offset"
+    policy, topic = ("config", "set", "--topic", "w-offset"), "Connect's offset topic w-offset"
     create = "topic", "create", "w-offset", "--config"
     uncompacted = f"{topic} has cleanup.policy=compact,delete, but Connect needs cleanup.policy=compact"
     change(*create, "cleanup.policy=compact,delete", expected=uncompacted)
@@ -184,8 +184,8 @@ def test_a_crashed_jvm_is_restarted_and_no_jvm_outlives_its_supervisor(address: 
     seen = scrape(service_named("connect").metrics_url)
     assert [seen.value(f"logctl_service_{name}") for name in ("ready", "jvm_up", "jvm_restarts_total")] == [1, 1, 1]
     assert seen.value("logctl_connect_connectors") is None, "the script has no REST API"
-    assert "The worker's JVM ended (signal SIGKILL)" in log_of("connect")
-    assert "Problem: the worker's JVM ended" in log_of("connect")
+    assert "The Connect worker's JVM ended (signal SIGKILL)" in log_of("connect")
+    assert "Problem: the Connect worker's JVM ended" in log_of("connect")
     assert service_named("connect").problem is None
     assert is_alive(jvm_pids("connect")[1])
     services.signal_service(service_named("connect"), signal.SIGKILL)

@@ -65,8 +65,8 @@ def sql(environment):
     [
         (["SELECT 1", "-f", "views.sql"], "cannot be combined with --file"),
         (["SELECT", "1"], "unexpected extra argument"),
-        ([" ; /* nothing */"], "the argument contains no statement"),
-        ([], "stdin contains no statement"),
+        ([" ; /* nothing */"], "the argument contains no SQL statement"),
+        ([], "stdin contains no SQL statement"),
         (["SELECT '\udcff'"], "not UTF-8"),
         (["-f", "missing.sql"], "missing.sql"),
         (["--strict", "run"], "must come after `run`"),
@@ -211,7 +211,7 @@ def test_the_prompt_completes_and_outlives_errors_and_ctrl_c(environment, tmp_pa
         terminal.type(f"SELECT 5 * 111; {ENDLESS};\r")
         terminal.until("1 row in")
         terminal.process.send_signal(signal.SIGINT)
-        terminal.until("the statement was interrupted")
+        terminal.until("the SQL statement was interrupted")
         terminal.until("sql>")
         terminal.type("SELECT 6 * 111;\r")
         terminal.until("666")

@@ -51,9 +51,12 @@ def program(text: str, *payloads: bytes, connection: FlinkConnection = CONNECTIO
 @pytest.mark.parametrize(
     ("text", "named"),
     [
-        ("STREAM r AS SELECT n FROM csv", "the value format DELIMITED of CSV"),
-        ("STREAM r WITH (VALUE_FORMAT='DELIMITED') AS SELECT id, n FROM s", "the value format DELIMITED of R"),
-        ("TABLE r AS SELECT id, n FROM w", "reading W, which has windowed keys,"),
+        ("STREAM r AS SELECT n FROM csv", "the value format DELIMITED of the stream CSV"),
+        (
+            "STREAM r WITH (VALUE_FORMAT='DELIMITED') AS SELECT id, n FROM s",
+            "the value format DELIMITED of the stream R",
+        ),
+        ("TABLE r AS SELECT id, n FROM w", "reading the table W, which has windowed keys,"),
         ("STREAM r AS SELECT id, t FROM s", "the type TIME"),
         ("STREAM r AS SELECT id, times FROM s", "the type DATE inside the type ARRAY"),
         ("STREAM r AS SELECT id, MASK(customerid) AS c FROM s", "the function MASK"),

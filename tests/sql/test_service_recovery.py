@@ -321,8 +321,8 @@ def test_a_deleted_topic_is_waited_for_and_not_accepted_when_it_is_created_again
     with case.run() as run:
         case.send(case.s, "a=1")
         case.topics.logctl("topic", "delete", topic, "--confirm", topic)
-        with pytest.raises(LogctlError, match=f"the {role} topic {topic} does not exist"):
+        with pytest.raises(LogctlError, match=f"the query's {role} topic {topic} does not exist"):
             case.read(run, 1)
     assert not case.problem().is_final
     case.topics.admin.create(topic, 1, {})
-    assert f"the {role} topic {topic} was deleted and created again" in case.failure()
+    assert f"the query's {role} topic {topic} was deleted and created again" in case.failure()

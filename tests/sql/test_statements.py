@@ -484,7 +484,7 @@ def test_a_repeated_statement_names_a_lost_job_and_another_engine(operator, jobs
         printed = operator.sql(statement, "--engine", "flink", code=code).err
         assert "does not run: Flink has no job" in printed
         assert "logctl query restart" in printed
-        assert "on the engine flink, not logctl" in operator.sql(statement, code=code).err
+        assert "on the SQL engine 'flink', not on 'logctl'" in operator.sql(statement, code=code).err
     assert len(operator.definitions().queries) == 2
 
 

@@ -51,7 +51,8 @@ def test_hidden_topics_must_be_named(address):
     assert [error["name"] for error in document["errors"]] == ["orders", "input topics"]
     assert document["applications"][0]["internal_bytes"] is None
     reset = "stream", "reset", "orders", "-y"
-    assert "internal topics of application orders may be hidden" in logctl(address, *reset, code=8).err
+    hidden = "internal topics of Kafka Streams application orders may be hidden"
+    assert hidden in logctl(address, *reset, code=8).err
     refusal = logctl(address, *reset, "--internal-topic", OWN, code=8).err
     assert "input topics of Kafka Streams applications may be hidden" in refusal
     logctl(address, *reset, "--internal-topic", OWN, "--input-topic", "in")

@@ -193,7 +193,7 @@ def test_a_read_only_mode_refuses_changes_in_their_preview(orders, tmp_path):
         ("delete", "orders"),
         ("compatibility", "FULL", "orders"),
     ):
-        assert "the registry is in mode READONLY" in logctl("schema", *change, "--dry-run", code=1).err
+        assert "the schema registry is in mode READONLY" in logctl("schema", *change, "--dry-run", code=1).err
     logctl("audit", "undo", "last", "-y")
     assert orders.get("/mode") == {"mode": "READWRITE"}
 

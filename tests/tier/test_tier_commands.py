@@ -165,7 +165,7 @@ def test_disable_keeps_the_records_and_can_be_undone_or_resumed(logctl) -> None:
     logctl("audit undo last -y")
     assert logctl.own_settings("paused") == before
     logctl("tier disable paused -y")
-    assert "uploads free no disk space" in logctl.text("tier enable paused")
+    assert "uploads to remote storage free no disk space" in logctl.text("tier enable paused")
     assert logctl.tier("paused")["uploads"] is True
 
 

@@ -72,7 +72,7 @@ def test_a_view_about_a_group_needs_its_name(node):
         dash.press(":")
         dash.type("lag")
         dash.press("enter")
-        dash.wait_for("lag: no group was named; type :lag GROUP")
+        dash.wait_for("no group was named for the lag view; type :lag GROUP")
 
 
 def test_a_group_whose_coordinator_refuses_keeps_its_row():

@@ -80,16 +80,16 @@ def cases_of(
         )
     if not named or not operations:
         raise UsageError(
-            "explaining access requires an operation and a resource",
-            "add an operation and a resource, for example --operation read --topic TOPIC",
+            "explaining access requires an ACL operation and a resource",
+            "add an ACL operation and a resource, for example --operation read --topic TOPIC",
         )
     host = "" if not hosts or hosts[0] == ANYWHERE else hosts[0]
     for kind, _ in named:
         for operation in operations:
             if operation not in OPERATIONS[kind]:
                 raise UsageError(
-                    f"operation {operation} does not apply to a {kind}",
-                    f"use one of these operations: {', '.join(OPERATIONS[kind])}",
+                    f"the ACL operation '{operation}' does not apply to the resource type '{kind}'",
+                    f"use one of these ACL operations: {', '.join(OPERATIONS[kind])}",
                 )
     return [AccessCase(principals[0], host, operation, *resource) for resource in named for operation in operations]
 
@@ -124,8 +124,9 @@ def _explain_request(rules: Sequence[Rule], case: AccessCase, settings: Authoriz
             return own._replace(rules=own.rules + wider.rules, changes=own.changes + wider.changes)
         if wider.allowed or (wider.allowed is None and own.allowed is False):
             reason = (
-                f"the {alternative.operation} operation on the cluster resource is sufficient for {case.operation} on "
-                f"{case.resource_type} {case.resource_name}; on the cluster resource, {wider.reason}"
+                f"the ACL operation '{alternative.operation}' on the cluster resource is sufficient for "
+                f"'{case.operation}' on {case.resource_type} {case.resource_name}; "
+                f"on the cluster resource, {wider.reason}"
             )
             changes = wider.changes if wider.allowed else own.changes
             return Explanation(case, wider.allowed, reason, wider.rules + own.rules, changes)

@@ -62,7 +62,7 @@ def word_from(what: str, text: str) -> str:
     for word in _CODES[what]:
         if word.replace("-", "") == plain:
             return word
-    raise UsageError(f"{text!r} is not a valid {what}", f"valid values: {', '.join(_CODES[what])}")
+    raise UsageError(f"{text!r} is not a valid ACL {what}", f"valid values: {', '.join(_CODES[what])}")
 
 
 class Rule(NamedTuple):
@@ -100,7 +100,8 @@ class Rule(NamedTuple):
         check_principal(self.principal)
         if self.resource_type not in OPERATIONS:
             raise UsageError(
-                f"{self.resource_type!r} is not a valid resource type", f"valid resource types: {', '.join(OPERATIONS)}"
+                f"{self.resource_type!r} is not a valid ACL resource type",
+                f"valid ACL resource types: {', '.join(OPERATIONS)}"
             )
         if not self.resource_name:
             raise UsageError(f"an ACL needs a {self.resource_type} name, or '*' for any name")
@@ -113,8 +114,8 @@ class Rule(NamedTuple):
         possible = OPERATIONS[self.resource_type]
         if self.operation != "all" and self.operation not in possible:
             raise UsageError(
-                f"operation {self.operation} does not apply to a {self.resource_type}",
-                f"use one of these operations: all, {', '.join(possible)}",
+                f"the ACL operation '{self.operation}' does not apply to the resource type '{self.resource_type}'",
+                f"use one of these ACL operations: all, {', '.join(possible)}",
             )
 
 
@@ -140,7 +141,7 @@ def pattern_meant(names: Iterable[tuple[str, str]], given: str | None) -> str:
         if name.strip() == ANYWHERE or "*" not in name or (literally and kind != "topic"):
             continue
         stem = name.rstrip("*")
-        hint = "give an exact resource name, '*' for any name, or a name prefix with --pattern prefixed"
+        hint = "give the ACL an exact resource name, '*' for any name, or a name prefix with --pattern prefixed"
         if stem and "*" not in stem:
             hint = f"to match every {kind} with this prefix, use the name {stem} with --pattern prefixed"
         raise UsageError(f"an ACL treats {name} as the literal name of one {kind}, not as a pattern", hint)
@@ -159,7 +160,7 @@ def check_literal(principals: Iterable[str], hosts: Iterable[str]) -> None:
     for host in hosts:
         if host != ANYWHERE and network_of(host) is None:
             raise UsageError(
-                f"host {host} is not an IP address or CIDR range",
+                f"the ACL's host {host} is not an IP address or CIDR range",
                 "ACLs never match host names: write 10.0.0.7 or 10.0.0.0/8, or omit the host to match any host",
             )
 

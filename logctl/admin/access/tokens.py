@@ -47,10 +47,10 @@ _HINTS: Final = {
         "to manage delegation tokens, log in with SASL or a client certificate, and not with a token"
     ),
     errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED: (
-        "to create a token for another owner, get an ACL that allows create-tokens on that user"
+        "to create a delegation token for another owner, get an ACL that allows create-tokens on that user"
     ),
-    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as the token's owner, requester or renewer",
-    errors.DELEGATION_TOKEN_EXPIRED: "run `logctl token create` to get a new token",
+    errors.DELEGATION_TOKEN_OWNER_MISMATCH: "log in as the delegation token's owner, requester or renewer",
+    errors.DELEGATION_TOKEN_EXPIRED: "run `logctl token create` to get a new delegation token",
 }
 
 
@@ -149,7 +149,8 @@ class ChangeTokenExpiry(NamedTuple):
 
 def _unknown(token_id: str) -> OperationFailed:
     return OperationFailed(
-        f"delegation token {token_id} does not exist, or is not yours", "run `logctl token list` to list your tokens"
+        f"delegation token {token_id} does not exist, or is not yours",
+        "run `logctl token list` to list your delegation tokens",
     )
 
 

@@ -53,7 +53,7 @@ def apache_kind(entity_type: str | None, entity_default: bool) -> str:
         raise UsageError(f"--entity-type {entity_type or '?'}: expected one of {', '.join(_APACHE_TYPES)}")
     if entity_default and kind != "broker":
         raise UsageError(
-            f"--entity-default: {entity_type} have no default entity",
+            f"--entity-default: the entity type '{entity_type}' has no default entity",
             "use --entity-default only with --entity-type brokers",
         )
     return kind

@@ -177,7 +177,7 @@ def _words(text: str | None, flag: str, noun: str, known: Sequence[str]) -> tupl
     words = tuple(word.strip().lower() for word in (text or "").split(",") if word.strip())
     for word in words:
         if word not in map(str.lower, known):
-            raise UsageError(f"{flag} {word}: there is no such {noun}", f"choose from: {', '.join(known)}")
+            raise UsageError(f"{flag} {word}: there is no such group {noun}", f"choose from: {', '.join(known)}")
     return words
 
 
@@ -388,7 +388,7 @@ def clone_offsets(
         Argument(
             "The group to copy offsets to; created if missing.",
             "TO",
-            missing="name the source group and the target group",
+            missing="name the group to copy offsets from, then the group to copy them to",
         ),
     ],
     *,

@@ -213,7 +213,7 @@ def move(
     if not partitions:
         raise UsageError("no partition was named", "name the partitions to move, such as orders:0")
     if to is None:
-        raise UsageError("no target brokers were named: add --to, such as --to 2,3,1")
+        raise UsageError("no target brokers were named for the partition move: add --to, such as --to 2,3,1")
     return ContinuableMoves(MovePartitions(parse_places(partitions), parse_brokers(to), pace=pace))
 
 

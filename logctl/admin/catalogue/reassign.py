@@ -52,7 +52,7 @@ def plan(
     session: Session,
     *,
     save: Annotated[
-        str | None, Argument("Write the plan to this file, as kafka-reassign-partitions JSON.", "FILE")
+        str | None, Argument("Write the reassignment to this file, as kafka-reassign-partitions JSON.", "FILE")
     ] = None,
     **arguments: Any,
 ) -> View:

@@ -283,7 +283,7 @@ def mode(
     subjects: _Subjects = (),
     *,
     globally: _Globally = False,
-    force: Annotated[bool, Argument("Set the mode IMPORT even if schemas are already registered.")] = False,
+    force: Annotated[bool, Argument("Set the registry mode IMPORT even if schemas are already registered.")] = False,
 ) -> Operation:
     """Set the mode of subjects, or of the whole registry. Producers can register schemas only in READWRITE."""
     return _setting("mode", mode, subjects, globally, force)

@@ -28,7 +28,7 @@ _LONGEST_MS: Final = 2**62
 def list_(
     session: Session,
     *,
-    owner: Annotated[str | None, Argument("List only the tokens of this owner.", "PRINCIPAL")] = None,
+    owner: Annotated[str | None, Argument("List only the delegation tokens of this owner.", "PRINCIPAL")] = None,
 ) -> View:
     """List the delegation tokens that you may see, ordered by expiry time. Secrets are not shown.
 
@@ -50,7 +50,7 @@ def create(
     file: Annotated[str, Argument("A new file for the token's client properties, readable only by you.", "FILE")],
     *,
     owner: Annotated[
-        str | None, Argument("The principal that owns the token. Default: your own principal.", "PRINCIPAL")
+        str | None, Argument("The principal that owns the delegation token. Default: your own principal.", "PRINCIPAL")
     ] = None,
     renewer: Annotated[
         tuple[str, ...], Argument("A principal besides the owner that may renew and expire the token.", "PRINCIPAL")
@@ -130,5 +130,5 @@ def _period_ms(text: str | None) -> int:
     period_ms = span_ms(text.lower())
     if period_ms is None or not 1 <= period_ms < _LONGEST_MS:
         problem = "is not a duration" if period_ms is None else f"is too {'short' if period_ms < 1 else 'long'}"
-        raise UsageError(f"the token period {text!r} {problem}", "write a duration such as 30m, 12h or 7d")
+        raise UsageError(f"the delegation token period {text!r} {problem}", "write a duration such as 30m, 12h or 7d")
     return int(period_ms)

@@ -60,14 +60,14 @@ def mirror_findings(
         try:
             findings += _read_findings(cluster, name, deadline)
         except AccessDenied as error:
-            sentence = f"the health check is not permitted: {error.message}"
+            sentence = f"the mirror health check is not permitted: {error.message}"
             right = f"Read on topic {control_topic(name)}"
             denied = _finding(name, sentence, NEEDS_RIGHT + right, Severity.INFO)
             findings += [denied._replace(obstacle=error, missing_right=right)] if is_named else []
         except Cancelled:
             raise
         except LogctlError as error:
-            findings.append(_finding(name, f"the health check could not run: {error.message}", error.hint))
+            findings.append(_finding(name, f"the mirror health check could not run: {error.message}", error.hint))
     return findings
 
 

@@ -76,7 +76,7 @@ def findings_of_queries(queries: Sequence[tuple[QueryDefinition, QueryCondition]
         elif is_unassigned or condition.state in ("failed", "waiting") or _drops_records(condition):
             findings.append(_warning(subject, condition.problem or f"the query is {condition.state}", condition.advice))
         elif condition.state == "unknown" and query.engine == "flink":
-            sentence = f"the state of the query is unknown: {condition.problem}"
+            sentence = f"the state of the SQL query is unknown: {condition.problem}"
             findings.append(HealthFinding(SQL_CHECK, Severity.INFO, subject, sentence, condition.advice or ""))
         if status := condition.status:
             counts = {"late record": status.late, "unreadable record": status.unreadable}

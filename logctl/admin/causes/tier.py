@@ -50,7 +50,9 @@ _FASTER: Final = (
 _TASKS: Final = {
     "upload": _TierEvent("uploads fail", "tier-failing", "Segment uploads to remote storage fail", _CHECK_STORE),
     "read": _TierEvent("remote reads fail", "tier-failing", "Reads from remote storage fail", _CHECK_STORE),
-    "local retention": _TierEvent("local retention fails", "tier-failing", "Local retention fails", _CHECK_STORE),
+    "local retention": _TierEvent(
+        "local retention fails", "tier-failing", "Local retention of tiered topics fails", _CHECK_STORE
+    ),
     "follower": _TierEvent(
         "new replicas cannot start", "tier-failing", "New replicas of tiered topics cannot catch up", _CHECK_STORE
     ),
@@ -97,10 +99,10 @@ def tier_findings(
     findings = findings_of_tier(status, topics, now_ms())
     for error in status.failures.values():
         if is_named and isinstance(error, AccessDenied):
-            sentence, hint = f"the health check is not permitted: {error.message}", NEEDS_RIGHT + _RIGHT
+            sentence, hint = f"the tiered storage health check is not permitted: {error.message}", NEEDS_RIGHT + _RIGHT
             return [*findings, HealthFinding(TIER_CHECK, Severity.INFO, "cluster", sentence, hint, 0, error, _RIGHT)]
         if (is_named and unanswered(error)) or "cluster" in status.failures:
-            sentence = f"the health check could not run: {error.message}"
+            sentence = f"the tiered storage health check could not run: {error.message}"
             return [*findings, HealthFinding(TIER_CHECK, Severity.WARNING, "cluster", sentence, error.hint, 0, error)]
     return findings
 

@@ -47,7 +47,7 @@ from logctl.errors import (
 
 Outcomes = Mapping[Resource, LogctlError | None]
 """What became of each resource of a step: None where it was done."""
-NOT_STARTED: Final = "the step was not started"
+NOT_STARTED: Final = "the plan step was not started"
 
 
 class ExplainedOutcomes(dict[Resource, LogctlError | None]):

@@ -37,7 +37,7 @@ class ConnectorFacts(TypedDict):
     task_count: int
     running_tasks: int
     failed_tasks: int
-    lag: Annotated[int | None, "a sink connector's consumer lag, in records; null for a source, or if unknown"]
+    lag: Annotated[int | None, "a sink connector's consumer lag, in records; null for a source connector or if unknown"]
     cause: Annotated[str | None, "the root cause of the connector's failure, or else of its first failed task"]
 
 

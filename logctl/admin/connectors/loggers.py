@@ -21,7 +21,7 @@ def read_loggers(api: ConnectApi) -> dict[str, Mapping[str, Any]]:
     """The loggers of the worker that answers, each with `level` and perhaps `last_modified`."""
     loggers = api.find("/admin/loggers")
     if loggers is None:
-        hint = "if the worker sets admin.listeners, give the admin listener's URL with --connect"
+        hint = "if the Connect worker sets admin.listeners, give the admin listener's URL with --connect"
         raise OperationFailed(
             f"the Connect worker at {api.service.url} does not serve its log levels (/admin/loggers)", hint
         )
@@ -61,7 +61,8 @@ class SetLogLevel(NamedTuple):
         state, act = snapshot.states[resource] or {}, self._act(self.level)
         present, below = state.get("level"), state.get("levels_below")
         if present == self.level and not below:
-            return Plan(act.sentence, notes=(f"logger {self.logger} already has level {present}",), wants=self.wants())
+            note = f"Connect logger {self.logger} already has log level {present}"
+            return Plan(act.sentence, notes=(note,), wants=self.wants())
         step = Step(*act, (resource,), self._act(present) if present and not below else None)
         change = Change(resource, {"level": present}, {"level": self.level})
         return Plan(act.sentence, (change,), (step,), wants=self.wants())
@@ -81,7 +82,7 @@ def store_level(api: ConnectApi, arguments: Mapping[str, Any]) -> tuple[str, Sta
         seen = _state(read_loggers(api), name)
         if seen == {"level": level, "levels_below": []}:
             others = "; the other workers keep their level" if is_local else "; the other workers get the same level"
-            return f"logger {name} is now at level {level} on the worker at {api.service.url}{others}", seen
+            return f"logger {name} is now at level {level} on the Connect worker at {api.service.url}{others}", seen
         backoff.pause(api.deadline)
     message = f"the Connect worker did not report level {level} for logger {name} {api.deadline.limit}"
     raise DeadlineExceeded(message, "check the log levels with `logctl connector loggers`")

@@ -130,7 +130,8 @@ class ChangeOffsets(NamedTuple):
             return Plan(title, notes=(f"connector {name} {note}",), wants=self.wants())
         if connector.target_state != STOPPED:
             hint = "run `logctl connector stop`, change the connector's offsets, then run `logctl connector resume`"
-            raise OperationFailed(f"cannot {title}: the connector is {connector.instance.state}, not stopped", hint)
+            message = f"cannot {title}: the connector is not stopped (its state is '{connector.instance.state}')"
+            raise OperationFailed(message, hint)
         if self.offsets is not None and _has_secret(after, unmistakable(connector.secrets)):
             hint = "remove all of the connector's offsets with `logctl connector reset-offsets`"
             message = (

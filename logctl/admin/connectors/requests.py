@@ -92,7 +92,8 @@ class PatchSettings(NamedTuple):
             )
         if both := sorted(set(self.unset).intersection(self.settings)):
             raise UsageError(
-                f"setting {both[0]} is both set and unset", f"give either {both[0]}=VALUE or --unset {both[0]}"
+                f"connector setting {both[0]} is both set and unset",
+                f"give either {both[0]}=VALUE or --unset {both[0]}",
             )
         if "name" in (*self.settings, *self.unset) or CLASS in self.unset:
             raise UsageError(f"a connector's name cannot be changed, and its setting {CLASS} cannot be unset")

@@ -32,7 +32,7 @@ def check_sink_offsets(api: ConnectApi, connector: Connector, offsets: Mapping[s
     positions = _positions(offsets) if connector.type == "sink" else {}
     if not positions:
         return ()
-    unchecked = "the given partitions and offsets were not checked against the brokers"
+    unchecked = f"the partitions and offsets given for connector {connector.name} were not checked against the brokers"
     if _OTHER_BROKERS in connector.settings:
         return (f"{unchecked}: the connector sets {_OTHER_BROKERS}",)
     try:
@@ -49,13 +49,13 @@ def _compare(api: ConnectApi, positions: Mapping[tuple[str, int], int], deadline
     existing = {(name, partition.number) for name, topic in snapshot.topics.items() for partition in topic.partitions}
     unknown = [f"{key[0]}:{key[1]}" for key in positions if key not in existing and key[0] not in snapshot.failures]
     if unknown:
-        message = f"no offset was changed, because these partitions do not exist: {abridged(unknown)}"
+        message = f"no connector offset was changed, because these partitions do not exist: {abridged(unknown)}"
         raise UnknownPartitions(message, "run `logctl topic describe` to list a topic's partitions")
     for failure in snapshot.failures.values():
         raise failure
     return tuple(
         f"offset {positions[topic, number]} is outside the log of {topic}:{number} (offsets {log.first} to {log.end}); "
-        "the sink will continue where its auto.offset.reset points, by default at the oldest record"
+        "the sink connector will continue where its auto.offset.reset points, by default at the oldest record"
         for (topic, number), log in ranges(api.cluster, positions, False, deadline).items()
         if not log.first <= positions[topic, number] <= log.end
     )

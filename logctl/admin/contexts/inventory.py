@@ -160,7 +160,7 @@ def check_setting(name: str, value: str) -> None:
     """Raises UsageError for a setting that `settings` cannot have."""
     if not _SETTING.fullmatch(name):
         raise UsageError(
-            f"{name!r} cannot be the name of a setting",
+            f"{name!r} cannot be the name of a node setting",
             "use only letters, digits, '.', '_' and '-' in a setting's name",
         )
     if name in _OWN_FIELDS:
@@ -176,7 +176,7 @@ def refuse_secret(name: str, value: str) -> None:
     """Raises UsageError for a node setting that holds a password or a key."""
     if looks_secret(name) and "${" not in value:
         raise UsageError(
-            f"{name} is a secret, and its value would be stored in the plan and in logctl's audit journal",
+            f"node setting {name} is a secret, and its value would be stored in logctl's change plan and audit journal",
             f"keep the secret in a file on the node's machine, and write {name}=${{file:PATH:KEY}}",
         )
 

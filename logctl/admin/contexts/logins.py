@@ -137,8 +137,8 @@ def _token_source(given: LoginProperties) -> TokenSource:
     command = given.values[TOKEN_COMMAND]
     if command.is_from_file:
         raise UsageError(
-            f"{command.origin}: a properties file may not set a token command, because anyone who supplies the file "
-            "could then run commands as you",
+            f"{command.origin}: a properties file may not set an OAuth token command, because anyone who supplies "
+            "the file could then run commands as you",
             f"give {TOKEN_COMMAND} with -X, or in a context",
         )
     return from_command(given.text(TOKEN_COMMAND))

@@ -127,7 +127,7 @@ class CloneOffsets(NamedTuple):
         """Raises UsageError."""
         refuse_patterns(self.topics, "--topics-matching")
         if self.source == self.target:
-            raise UsageError("the source group and the target group are the same")
+            raise UsageError("cannot copy committed offsets: the source group and the target group are the same")
 
     def resolve(self, session: Session) -> CloneOffsets:
         """The same, with the names that can be suggested."""

@@ -201,13 +201,14 @@ class ResetGroups(NamedTuple):
         held = self.held[at]
         if offset < held.first:
             doubts.append(
-                f"partition {key(at)} begins at offset {held.first}: resetting to {held.first}, not the requested "
-                f"{offset}"
+                f"partition {key(at)} begins at offset {held.first}: resetting the group to {held.first}, "
+                f"not the requested {offset}"
             )
             return held.first
         if offset > held.end:
             doubts.append(
-                f"partition {key(at)} ends at offset {held.end}: resetting to {held.end}, not the requested {offset}"
+                f"partition {key(at)} ends at offset {held.end}: resetting the group to {held.end}, "
+                f"not the requested {offset}"
             )
             return held.end
         return offset

@@ -78,7 +78,8 @@ def one_target(targets: Sequence[ResetTarget | None]) -> ResetTarget:
     given = [target for target in targets if target is not None]
     if len(given) != 1:
         raise UsageError(
-            "exactly one reset target is required: " + (f"{len(given)} were given" if given else "none was given"),
+            "resetting offsets needs exactly one target: "
+            + (f"{len(given)} were given" if given else "none was given"),
             "give one of --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime, "
             "--by-duration or --from-file",
         )

@@ -34,8 +34,8 @@ from logctl.mirror.source_history import SourceHistory
 _POLL_S: Final = 0.25
 _WITHOUT_SOURCE: Final = "to fail over without the records that are not copied, use --source-lost"
 FOLLOW_HINT: Final = (
-    "repeat the failover after the mirror's next check of the source: `logctl mirror run` checks at its start, and "
-    "then every --topic-interval; `logctl mirror status` shows the mirror's problems"
+    "repeat the failover after the mirror's next check of the source cluster: `logctl mirror run` checks at its "
+    "start, and then every --topic-interval; `logctl mirror status` shows the mirror's problems"
 )
 _WITHOUT_SCHEMAS: Final = "to fail over without copying the schemas, first run the mirror without --schemas"
 

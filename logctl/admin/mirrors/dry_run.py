@@ -126,7 +126,8 @@ def dry_run(source: Cluster, target: Cluster, definition: MirrorDefinition, dead
         acls=_acls(source, target, plan, control, failures, deadline) if definition.copies_acls else None,
         schemas=_schemas(source, target, plan, failures, deadline) if definition.copies_schemas else None,
     )
-    return DRY_RUN.view(list(rows.values()), failures, **facts)._replace(empty="no source topic is selected to copy")
+    empty = "no source topic is selected for mirroring"
+    return DRY_RUN.view(list(rows.values()), failures, **facts)._replace(empty=empty)
 
 
 def _row(plan: TopicsPlan, name: str) -> DryRunTopic:

@@ -103,7 +103,7 @@ def source_for_failover(
         return source_cluster(target, definition, source, deadline)
     except (DeadlineExceeded, Unreachable) as error:
         raise Unreachable(
-            f"cannot reach the source of mirror {definition.name}: {error.message}",
+            f"cannot reach the source cluster of mirror {definition.name}: {error.message}",
             "name the source cluster with --from; if that cluster is lost, fail over with --source-lost",
         ) from error
 

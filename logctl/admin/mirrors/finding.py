@@ -142,7 +142,7 @@ def _source_session(
     except UsageError as error:
         if source:
             raise
-        message = f"cannot open the source of mirror {definition.name}: {error.message}"
+        message = f"cannot connect to the source cluster of mirror {definition.name}: {error.message}"
         raise UsageError(message, "name the mirror's source cluster with --from") from None
     with session_with(found, target, timeout_s, front_end) as opened:
         yield opened

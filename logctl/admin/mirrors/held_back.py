@@ -138,7 +138,7 @@ def _settings_plans(target: Cluster, definition: MirrorDefinition, deadline: Dea
 def _settings_sentence(plan: Plan) -> str:
     topics = [change.resource.name for change in plan.changes]
     named = f"{'topic' if len(topics) == 1 else 'topics'} {listed(topics)}"
-    return f"apply the source's settings that were deferred until failover to target {named}"
+    return f"apply to {named} on the target cluster the source topic settings that were deferred until failover"
 
 
 def _acl_plans(target: Cluster, definition: MirrorDefinition, deadline: Deadline) -> list[Plan]:

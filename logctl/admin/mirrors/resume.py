@@ -76,11 +76,11 @@ class ResumeMirror(NamedTuple):
             repairs = [(one, stop) for one, stop in found.items() if stop.resumed is None]
             if repairs and (numbers is not None or len(repairs) == len(found)):
                 partition, stop = repairs[0]
-                message = f"copying {partition_label(partition)} cannot be resumed: {stop.problem}"
+                message = f"mirroring of partition {partition_label(partition)} cannot be resumed: {stop.problem}"
                 raise OperationFailed(message, stop.advice)
             for partition, stop in found.items():
                 if stop.resumed is None:
-                    notes.append(f"copying {partition_label(partition)} stays stopped: {stop.problem}")
+                    notes.append(f"mirroring of partition {partition_label(partition)} stays stopped: {stop.problem}")
                 elif is_accepted(control, partition, stop):
                     notes.append(f"mirroring of partition {partition_label(partition)} has been resumed already")
                 else:
@@ -167,7 +167,8 @@ def accept_stops(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadl
         if stop is None:
             outcomes.sentences[resource] = f"mirror {name} has resumed copying {label}"
         elif partition not in waiting:
-            outcomes[resource] = OperationFailed(f"copying {label} has stopped again: {stop.problem}", stop.advice)
+            message = f"mirroring of partition {label} has stopped again: {stop.problem}"
+            outcomes[resource] = OperationFailed(message, stop.advice)
         elif is_running:
             message = f"partition {label} is resumed, but the mirror has not continued copying {deadline.limit}"
             outcomes[resource] = DeadlineExceeded(message, "check the mirror's progress with `logctl mirror status`")

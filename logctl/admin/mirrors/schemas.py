@@ -57,7 +57,7 @@ def mirror_registries(
         try:
             registries.append(registry_of(cluster, deadline))
         except UsageError as error:
-            hint = f"set schema.registry.url in the {side}'s logctl context, or run the mirror without --schemas"
+            hint = f"set schema.registry.url in the {side} cluster's context, or run the mirror without --schemas"
             raise UsageError(f"--schemas needs the {side} cluster's schema registry: {error.message}", hint) from None
     if shared := set(registries[0].service.urls) & set(registries[1].service.urls):
         raise UsageError(
@@ -158,12 +158,13 @@ def _refers_to_failure(entry: RegisteredVersion, failures: Collection[str]) -> M
     for reference in entry.source.references:
         if reference.subject in failures:
             reason = f"it refers to subject {reference.subject}, which is not copied"
-            return _not_copied(entry.subject, reason, f"find out why subject {reference.subject} is not copied")
+            advice = f"find out why the mirror does not copy schema subject {reference.subject}"
+            return _not_copied(entry.subject, reason, advice)
     return None
 
 
 def _not_copied(subject: str, reason: str, advice: str) -> MirrorProblem:
-    return MirrorProblem("schemas", f"subject {subject} is not copied: {reason}", advice)
+    return MirrorProblem("schemas", f"schema subject {subject} is not copied: {reason}", advice)
 
 
 def _levels(

@@ -340,7 +340,7 @@ def _notes(figures: _MirrorFigures, rows: Sequence[ListedMirrorTopic]) -> list[s
     stopped = [row for row in _by_topic(rows) if row["stopped"]]
     for row in stopped[:_MAX_NOTED_STOPS]:
         partitions = counted(row["stopped"], "partition")
-        notes.append(f"copying has stopped for {partitions} of topic {row['topic']}: {row['problem']}")
+        notes.append(f"mirroring has stopped for {partitions} of topic {row['topic']}: {row['problem']}")
         notes.append(f"  hint: {row['advice']}")
     if len(stopped) > _MAX_NOTED_STOPS:
         topics = counted(len(stopped), "topic")

@@ -81,11 +81,11 @@ class _HeldTopic(NamedTuple):
         """Raises OperationFailed unless the partition is the one that the offset map describes."""
         if _NO_TOPIC_ID not in (copied_id, self.topic_id) and copied_id != self.topic_id:
             raise OperationFailed(
-                f"topic {self.name} was deleted and created again on the {self.side}",
+                f"topic {self.name} was deleted and created again on the {self.side} cluster",
                 "run `logctl mirror status` to see the state of the mirrored topics",
             )
         if (self.name, number) not in self.held:
-            raise OperationFailed(f"topic {self.name} has no partition {number} on the {self.side}")
+            raise OperationFailed(f"topic {self.name} has no partition {number} on the {self.side} cluster")
 
 
 def _held_topic(side: str, cluster: Cluster, name: str, deadline: Deadline) -> _HeldTopic:

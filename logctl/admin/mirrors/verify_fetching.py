@@ -32,7 +32,7 @@ class FetchedLog:
         on_fetch: Callable[[int], None],
     ) -> None:
         self.cluster, self.partition, self.timeout_s, self.on_fetch = cluster, partition, timeout_s, on_fetch
-        self.place = f"partition {partition[1]} of topic {partition[0]} on the {side}"
+        self.place = f"partition {partition[1]} of topic {partition[0]} on the {side} cluster"
         self.side, self.held = side, held
 
     def read(self, start: int, end: int | None) -> LogCursor:

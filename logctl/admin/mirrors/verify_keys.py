@@ -104,6 +104,6 @@ def _writing() -> Iterator[None]:
         yield
     except sqlite3.OperationalError as error:
         raise OperationFailed(
-            f"the keys of a compacted partition cannot be written to a temporary file: {error}",
+            f"the record keys of a compacted partition cannot be written to a temporary file: {error}",
             "set TMPDIR to a folder with 50 bytes of free space for each record key",
         ) from error

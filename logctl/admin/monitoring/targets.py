@@ -98,7 +98,7 @@ def _cluster_label(name: str | None, folder: Path | None) -> str:
     label = folder.name if name is None and folder else name or ""
     if not _CLUSTER_NAME.fullmatch(label):
         hint = "give --cluster a name of at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit"
-        raise UsageError(f"{label!r} cannot be the name of a cluster", hint)
+        raise UsageError(f"{label!r} cannot be the name of a cluster in metric labels", hint)
     return label
 
 

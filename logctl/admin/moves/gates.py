@@ -38,7 +38,7 @@ def health_gates(partitions: Sequence[HeldPartition], moves: Wave, running: Coll
     after = {move.place: move.after for move in moves}
     kept = [(one, after.get(one.place, one.target)) for one in partitions]
     if down := sorted({broker for _, replicas in kept for broker in replicas if broker not in running}):
-        yield ClosedGate("broker-down", f"brokers in the target assignment are down: {listed(map(str, down))}")
+        yield ClosedGate("broker-down", f"brokers in the target replica assignment are down: {listed(map(str, down))}")
     behind = [one for one, replicas in kept if any(broker in running and broker in replicas for broker in one.lagging)]
     if behind:
         yield ClosedGate("under-replicated", f"partitions are under-replicated: {_names(behind)}")
@@ -99,7 +99,7 @@ def disk_gate(without_room: Wave) -> Iterator[ClosedGate]:
         needed.update(dict.fromkeys(move.adding, move.size_bytes))
     if needed:
         sizes = listed(f"{size_text(size)} of replicas for broker {broker}" for broker, size in sorted(needed.items()))
-        sentence = f"some moves do not fit with {RESERVE_PERCENT}% of each disk kept free: they add {sizes}"
+        sentence = f"some partition moves do not fit with {RESERVE_PERCENT}% of each disk kept free: they add {sizes}"
         yield ClosedGate("disk", sentence)
 
 

@@ -53,7 +53,10 @@ def parse_rate(text: str) -> int:
     if rate is None or rate > _FASTEST_BYTES_PER_S:
         raise UsageError(f"--throttle {text}: not a valid rate", "write the rate in bytes per second, such as 50MiB")
     if rate < 1:
-        raise UsageError("the throttle must be at least 1 byte/s", "write the rate in bytes per second, such as 50MiB")
+        raise UsageError(
+            "the throttle for replica moves must be at least 1 byte/s",
+            "write the rate in bytes per second, such as 50MiB",
+        )
     return int(rate)
 
 

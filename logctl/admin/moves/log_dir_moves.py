@@ -75,7 +75,8 @@ class MoveBetweenLogDirs(NamedTuple):
             plan = throttled(plan, claim, replaces=bool(others))
         title = f"move replicas between the log directories of broker {self.broker}"
         plan = joined_plans(title, (restoration(one for one in others if one.is_left_over), plan), snapshot.cluster_id)
-        return plan if plan.steps else plan._replace(notes=(f"no replica of broker {self.broker} has to move",))
+        note = f"no replica of broker {self.broker} has to move to another log directory"
+        return plan if plan.steps else plan._replace(notes=(note,))
 
     def _held(self, snapshot: Snapshot) -> list[TopicPartition]:
         held = [one.place for one in chosen_partitions(snapshot, self.places) if self.broker in one.partition.replicas]

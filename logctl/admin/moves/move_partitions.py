@@ -31,7 +31,7 @@ class MovePartitions(NamedTuple):
         """Raises UsageError."""
         self.pace.check()
         if len(set(self.brokers)) != len(self.brokers):
-            raise UsageError(f"a broker is named twice: {','.join(map(str, self.brokers))}")
+            raise UsageError(f"a broker is named twice in the replica list: {','.join(map(str, self.brokers))}")
         if not self.listed and not (self.places and self.brokers):
             raise UsageError("the partitions to move and their target brokers (--to) must both be given")
 

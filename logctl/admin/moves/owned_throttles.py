@@ -155,7 +155,8 @@ def set_throttles(cluster: Cluster, arguments: Mapping[str, Any], deadline: Dead
         before = claim.rates[entity.name] if entity.kind == "broker" else {}
         if not arguments["replaces"] and any(now[name] not in (text, rate) for name, text in before.items()):
             raise StalePlan(
-                f"the throttle of {entity} has changed since the plan was made", "plan the reassignment again"
+                f"the replication throttle of {entity} has changed since the reassignment was planned",
+                "plan the reassignment again",
             )
         edits[entity] = dict.fromkeys(before, rate)
     apply_edits(cluster, edits, deadline, dry)

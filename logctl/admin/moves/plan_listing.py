@@ -88,7 +88,7 @@ def _totals(plan: Mapping[str, Any]) -> list[str]:
     work = f"{counted(plan['waves'], 'wave')}, {counted(plan['leader_changes'], 'leader change')}"
     if plan["duration_ms"]:
         work += f", about {duration_text(plan['duration_ms'])} at {rate_text(plan['throttle_bytes_per_second'])}"
-    copied = f"the plan copies {size_text(plan['copied_bytes'])}{least}"
+    copied = f"the reassignment copies {size_text(plan['copied_bytes'])}{least}"
     spread = _worst_topic(plan, "before"), _worst_topic(plan, "after"), *_write_rates(plan)
     return [f"{plan['name']}: {counted(plan['partitions'], 'partition')} in {work}", copied, *spread, *risks]
 

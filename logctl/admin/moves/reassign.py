@@ -114,7 +114,7 @@ class RollBack(NamedTuple):
             record.refuse_unsettled("rolled back")
         if not all(target.origin for target in targets):
             raise UsageError(
-                f"{name} does not record the original replicas, which a rollback needs",
+                f"{name} does not record the original replicas, which are needed to roll back the reassignment",
                 "to roll back a reassignment, give its id from `logctl reassign list`",
             )
         back = tuple(TargetReplicas(target.place, target.origin, target.replicas) for target in targets)

@@ -42,7 +42,7 @@ def _brokers(entry: Entry, field: str) -> tuple[int, ...]:
     if not isinstance(brokers, list) or not brokers or not all(type(one) is int and one >= 0 for one in brokers):
         raise UsageError(f"{entry.where}: `{field}` is missing or is not a list of broker ids", _FORM)
     if len(set(brokers)) < len(brokers):
-        raise UsageError(f"{entry.where}: a broker is named twice: {','.join(map(str, brokers))}")
+        raise UsageError(f"{entry.where}: a broker is named twice in the replica list: {','.join(map(str, brokers))}")
     return tuple(brokers)
 
 

@@ -127,11 +127,11 @@ def _risks(schedule: MoveSchedule, planned: BalancedReplicas | None) -> list[str
     risks, copying = list(schedule.write_warnings), {move.place: move for move in schedule.moves if move.adding}
     if planned is not None and not planned.reached:
         risks.append(
-            "no assignment was found that balances every broker within --tolerance, given the partition sizes, racks, "
-            "free disk space and topics that must stay evenly spread or must not move"
+            "no replica assignment was found that balances every broker within --tolerance, given the partition sizes, "
+            "racks, free disk space and topics that must stay evenly spread or must not move"
         )
     if unsized := [place_text(place) for place in copying if place not in schedule.facts.sizes]:
-        risks.append(f"partitions without a reported size are counted as empty: {listed(unsized)}")
+        risks.append(f"the reassignment plan counts partitions without a reported size as empty: {listed(unsized)}")
     alone = [
         place_text(one.place) for one in schedule.partitions if one.place in copying and len(one.partition.isr) < 2
     ]

@@ -157,9 +157,10 @@ def status_lines(item: Mapping[str, Any]) -> Iterator[str]:
         yield f"the reassignment is stuck: {item['stuck']}"
     if item["state"] == "unfinished":
         resume = "run `logctl audit resume` if the reassignment was interrupted"
-        yield f"moves not started: {listed(item['waiting'])}; {resume}"
+        yield f"partition moves not started: {listed(item['waiting'])}; {resume}"
     if item["differing"]:
-        yield f"partitions that no longer exist, or whose replicas differ from the plan: {listed(item['differing'])}"
+        differing = listed(item["differing"])
+        yield f"partitions that no longer exist, or whose replicas differ from the reassignment plan: {differing}"
     if item["throttled_topics"]:
         yield f"topics still throttled: {listed(item['throttled_topics'])}; see `logctl reassign throttle show`"
 

@@ -128,7 +128,7 @@ class _WaveRun:
             if self._deadline.left_s < self._deadline.timeout_s / 2:
                 raise OperationFailed(
                     f"the next batch of partition moves was not started: {closed.sentence}",
-                    "free disk space on the brokers that receive replicas, or plan the reassignment again",
+                    "free up disk space on the brokers that receive replicas, or plan the reassignment again",
                 )
 
     def _start(self) -> None:

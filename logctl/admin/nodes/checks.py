@@ -349,7 +349,7 @@ def _log_dirs(view: ClusterView, limits: HealthThresholds) -> Iterator[_Finding]
             if share is not None and share >= limits.full_share:
                 yield _full(broker, one, share, limits)
     if unreported:
-        sentence = "not every broker reports how full its volumes are; Apache Kafka does so since version 3.3"
+        sentence = "not every broker reports how full its disk volumes are; Apache Kafka does so since version 3.3"
         yield _Finding(Severity.INFO, _CLUSTER, sentence)
 
 

@@ -238,7 +238,7 @@ def switch_engine(
 ) -> Outcomes | Generator[Event, None, Outcomes]:
     """The action of a step."""
     if arguments["engine"] not in ENGINES:
-        raise UsageError(f"the plan names the unknown engine {arguments['engine']!r}")
+        raise UsageError(f"the plan names the unknown broker engine {arguments['engine']!r}")
     if dry:
         return {}
     service = _SwitchedService(cluster, arguments)

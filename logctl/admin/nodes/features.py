@@ -212,16 +212,16 @@ class ChangeFeatures(NamedTuple):
         """Is there something to do for the feature? Raises OperationFailed where it cannot be done."""
         now = state["level"]
         if now == level:
-            notes.append(f"{name} is already at level {level_text(name, level)}")
+            notes.append(f"feature {name} is already at level {level_text(name, level)}")
             return False
         if (now > level) == (self.how == RAISE):
             if self.as_far:
                 return False
             other = "feature-downgrade" if self.how == RAISE else "feature-upgrade"
             raise OperationFailed(
-                f"{name} is at level {level_text(name, now)}, which is {'above' if now > level else 'below'} "
+                f"feature {name} is at level {level_text(name, now)}, which is {'above' if now > level else 'below'} "
                 f"the requested level {level}",
-                f"run `logctl cluster {other}` to {'lower' if now > level else 'raise'} the level of {name}",
+                f"run `logctl cluster {other}` to {'lower' if now > level else 'raise'} the level of feature {name}",
             )
         _check_range(name, state, level)
         return True

@@ -60,7 +60,7 @@ class JoinInfo(NamedTuple):
             lowest, highest = supported.get(name, (0, 0))
             if not lowest <= level <= highest:
                 raise Declined(
-                    f"this cluster runs {name} at level {level_text(name, level)}, but logctl's bundled broker "
+                    f"this cluster runs feature {name} at level {level_text(name, level)}, but logctl's bundled broker "
                     + (f"supports levels {lowest} to {highest}" if highest else "does not support this feature"),
                     "start the new node with Apache Kafka instead of `logctl node join`; "
                     "run `logctl cluster features` to list the feature levels that the new node must support",

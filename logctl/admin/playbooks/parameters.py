@@ -77,7 +77,7 @@ def converted(parameter: PlaybookParameter, given: Any) -> Any:
     value = TYPES[parameter.type].read(parameter.name, given, parameter.description)
     if parameter.choices and value not in parameter.choices:
         choices = ", ".join(map(str, parameter.choices))
-        raise UsageError(f"parameter {parameter.name}: {value!r} is not one of {choices}")
+        raise UsageError(f"playbook parameter {parameter.name}: {value!r} is not one of {choices}")
     return value
 
 
@@ -109,7 +109,7 @@ def _check(parameter: PlaybookParameter, values: Mapping[str, Any]) -> None:
         return
     if not evaluate(parameter.check.truth, parameter.check.names, {**values, "value": value}):
         raise UsageError(
-            f"parameter {parameter.name}: {value!r} does not meet the condition `{parameter.check.text}`",
+            f"playbook parameter {parameter.name}: {value!r} does not meet the condition `{parameter.check.text}`",
             parameter.description,
         )
 

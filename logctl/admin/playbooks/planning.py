@@ -329,7 +329,7 @@ class PlaybookPlanner:
 
 
 def _as_forecast(planned: PlannedStep, plan: Plan) -> PlannedStep:
-    warnings = tuple(f"forecast for step {planned.key}: {warning}" for warning in plan.warnings)
+    warnings = tuple(f"forecast for playbook step {planned.key}: {warning}" for warning in plan.warnings)
     sentences = (*planned.sentences, "this plan is a forecast: the playbook step is planned again before it runs")
     return planned._replace(sentences=sentences, plan=plan._replace(warnings=warnings))
 

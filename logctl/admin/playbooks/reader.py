@@ -337,7 +337,7 @@ def _argument(change: RegisteredChange, name: str, field: PlaybookField) -> Chan
     known = arguments_by_name(change)
     if name not in known:
         there = ", ".join(one.name for one in change.fields)
-        field.refuse(f"{change.name} has no argument {name!r}", f"valid arguments: {there}")
+        field.refuse(f"`{change.name}` has no argument {name!r}", f"valid arguments: {there}")
     return known[name]
 
 

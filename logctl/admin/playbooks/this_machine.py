@@ -28,7 +28,9 @@ _STREAMS: Final[tuple[StreamName, ...]] = ("stdout", "stderr")
 def carried_out_here(work: RemoteWork) -> Iterator[RemoteOutput | HostAnswer]:
     """Run the command to its end, or until its time is over. Raises UsageError for other work than a command."""
     if work.verb != "run":
-        raise UsageError(f"`{work.verb}` steps work only on machines of the context's inventory, not on {THIS_MACHINE}")
+        raise UsageError(
+            f"a playbook's `{work.verb}` steps work only on machines of the context's inventory, not on {THIS_MACHINE}"
+        )
     command = [*(("sudo", "-n", "--") if work.sudo else ()), *work.arguments["command"]]
     # A logctl that was started by its path finds the programs that are installed beside it, itself among them.
     path = os.pathsep.join([os.environ.get("PATH", os.defpath), str(Path(sys.executable).parent)])

@@ -118,9 +118,8 @@ def plan_way_back(session: Session, playbook: Playbook, record: PlaybookRecord) 
 def _planned(one: StepToTakeBack, planner: PlaybookPlanner, plans: PlansToTakeBack) -> Iterator[PlannedStep]:
     key, title = one.done.key, one.done.title
     if one.step.undo:
-        yield PlannedStep(
-            key, title, LATER, (f"the rollback will run the `undo` steps of step {key}",), risk=worst(one.step.undo)
-        )
+        sentence = f"the rollback will run the `undo` steps of playbook step {key}"
+        yield PlannedStep(key, title, LATER, (sentence,), risk=worst(one.step.undo))
     elif isinstance(one.step.act, RemoteAct):
         yield PlannedStep(key, title, STAYS, (NO_WAY_BACK,))
     else:

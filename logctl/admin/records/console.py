@@ -42,7 +42,7 @@ def _properties(given: Iterable[str], known: Mapping[str, str]) -> dict[str, str
         if not equals or name not in known:
             raise UsageError(
                 f"--property {text}: unknown or malformed property",
-                f"valid properties: {', '.join(known)}, each as name=value",
+                f"valid --property names: {', '.join(known)}, each as name=value",
             )
         found[name] = value
     return found
@@ -141,7 +141,7 @@ def console_reader(given: Iterable[str]) -> ConsoleReader:
     separators = [unescape(properties[name]) for name in names]
     for name, separator in zip(names, separators, strict=True):
         if not separator or b"\n" in separator:
-            raise UsageError(f"the property {name} cannot be empty or hold a line break")
+            raise UsageError(f"--property {name} cannot be empty or hold a line break")
     after_key, after_headers, between_headers, after_name = separators
     return ConsoleReader(
         _on(properties, "parse.key"),

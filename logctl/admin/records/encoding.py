@@ -85,7 +85,7 @@ class PartEncoder:
             hint = "if the schema id comes from another registry, choose a schema with --encode or --encode-key"
             raise UsageError(f"line {number}: {error.message}", hint) from None
         if not data:
-            hint = f"to write an empty {self._part} as null, give --null-value ''"
+            hint = f"to write an empty record {self._part} as null, give --null-value ''"
             raise UsageError(f"line {number}: the {self._part} is empty, but encoding with a schema needs JSON", hint)
         try:
             return encoder.encode(data, getattr(data, "message", ""))

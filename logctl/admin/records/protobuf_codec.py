@@ -41,9 +41,9 @@ class ProtobufCodec:
         found = found if name else list(self._indexes)[:1]
         if len(found) == 1:
             return found[0]
-        problem = "has several messages named" if found else "has no message"
+        problem = "has several message types named" if found else "has no message type"
         known = shortened(", ".join(found or self._indexes), 300) or "none"
-        raise ValueError(f"the schema {problem} {shortened(name)}; choose from: {known}")
+        raise ValueError(f"the Protobuf schema {problem} {shortened(name)}; choose from: {known}")
 
     def decode(self, payload: bytes) -> DecodedData:
         message, document = self._parsed(payload)

@@ -147,7 +147,8 @@ def _ordered(sign: str, operand: str) -> Callable[[Any], bool]:
     limit = _number(operand)
     if limit is None:
         if operand:
-            raise UsageError(f"the search value {operand!r} is not a number", f"write a number after '{sign}'")
+            hint = f"write a number after '{sign}' in the search text"
+            raise UsageError(f"the search value {operand!r} is not a number", hint)
         return lambda value: True  # more is being typed
     compare = _COMPARISONS[sign]
 

@@ -138,7 +138,8 @@ def parse_json(line: bytes, number: int, encoded: Collection[str] = ()) -> Parse
         raise UsageError(f"line {number}: a JSON object was expected, with fields like key and value", _ONE_A_LINE)
     strange = sorted(item.keys() - _FIELDS - _MARKED)
     if strange:
-        raise UsageError(f"line {number}: unknown field {strange[0]!r}", f"valid fields: {', '.join(sorted(_FIELDS))}")
+        hint = f"valid fields: {', '.join(sorted(_FIELDS))}"
+        raise UsageError(f"line {number}: unknown field {strange[0]!r} in the JSON record", hint)
     record = NewRecord(
         _part_of(item, "key", number, "key" in encoded),
         _part_of(item, "value", number, "value" in encoded),

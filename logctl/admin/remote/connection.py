@@ -140,7 +140,7 @@ class SshConnection:
                 break
         if keys.unusable and (self.host.key is not None or not tried):
             raise keys.unusable[0]
-        reason = f"the server refused {counted(tried, 'key')}" if tried else "no usable SSH key was found"
+        reason = f"the server refused {counted(tried, 'SSH key')}" if tried else "no usable SSH key was found"
         raise self._refused("; ".join([reason, *(error.message for error in keys.unusable)]))
 
     def _is_accepted(self, key: paramiko.PKey, *, is_first: bool) -> bool:

@@ -80,7 +80,7 @@ class KnownHosts:
         for entry in known:
             if entry.revoked and entry.key == shown:
                 raise HostKeyChanged(
-                    f"{label}: the host key {shown} is revoked in {entry.place}",
+                    f"{label}: the SSH host key {shown} is revoked in {entry.place}",
                     "replace the machine's revoked SSH host key",
                 )
         valid = [entry for entry in known if not entry.revoked]
@@ -106,7 +106,7 @@ class KnownHosts:
             finally:
                 os.close(file)
         except OSError as error:
-            sentence = f"the host key was not recorded: {self.own} cannot be written: {error.strerror}"
+            sentence = f"the SSH host key was not recorded: {self.own} cannot be written: {error.strerror}"
             raise OperationFailed(sentence) from None
 
 
@@ -114,7 +114,7 @@ def _changed(label: str, name: str, shown: HostKey, valid: Sequence[KnownHostKey
     alike = [entry for entry in valid if entry.key.kind == shown.kind] or valid
     recorded = ", ".join(f"{entry.key} ({entry.place})" for entry in alike)
     return HostKeyChanged(
-        f"{label}: the host key has changed: the machine presents {shown}, but the recorded key is {recorded}; "
+        f"{label}: the SSH host key has changed: the machine presents {shown}, but the recorded key is {recorded}; "
         "no credentials or commands were sent to the machine",
         "an attacker may be intercepting the connection. If the machine was reinstalled, compare the fingerprint at "
         f"its console (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub), remove the old key with `ssh-keygen -R '{name}' "

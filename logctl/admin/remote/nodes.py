@@ -189,7 +189,7 @@ class RemoteNodes:
     ) -> Generator[RemoteEvent, None, None]:
         """Start, stop or restart the systemd unit of each host, and the like (ACTIONS)."""
         if action not in ACTIONS:
-            raise UsageError(f"unknown service action {action!r}", f"valid actions: {', '.join(ACTIONS)}")
+            raise UsageError(f"unknown systemd service action {action!r}", f"valid actions: {', '.join(ACTIONS)}")
 
         def task(host: RemoteHost) -> _Task:
             command = RemoteCommand(("systemctl", action, host.service), host.sudo and action != "status")

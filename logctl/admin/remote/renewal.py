@@ -186,7 +186,7 @@ class _Renewal(NamedTuple):
             "run_as": node.unit.get("User", "root"),
         }
         period = "valid until the CA expires" if self.expiry_warnings else f"valid for {self.days} days"
-        sentence = f"give {node.host.name} a new key and a certificate (hosts: {', '.join(hosts)}; {period})"
+        sentence = f"give {node.host.name} a new TLS key and certificate (hosts: {', '.join(hosts)}; {period})"
         return Step("certificate.renew", sentence, arguments, Risk.DISRUPTIVE, (node.resource,))
 
 

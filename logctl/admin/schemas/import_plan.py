@@ -237,7 +237,7 @@ class _ComparedImport(NamedTuple):
         lines += [f"... and {counted(len(self.gaps) - len(lines), 'more subject')}"] * (len(self.gaps) > len(lines))
         arguments = {**undoing, "digest": self.export.digest(), "keep_global": self.request.keep_global, "diff": lines}
         size = f"{counted(len(self.gaps), 'subject')} with {counted(len(added), 'new version')}"
-        back = f"permanently delete the {counted(len(added), 'version')} imported from the folder {directory}"
+        back = f"permanently delete the {counted(len(added), 'schema version')} imported from the folder {directory}"
         back += ", and restore the subjects' previous settings"
         undo = Undo(f"{IMPORT_KIND}.revert", back, undoing, Risk.DESTRUCTIVE)
         is_override = any(gap.settings[name] for gap in self.gaps for name in gap.new_settings)

@@ -70,7 +70,7 @@ def versions_view(session: Session, subject: str) -> View:
         for version, state in states.items():
             if (entry := registry.version(subject, version, deleted=True)) is not None:
                 items.append(_version_item(entry, state == DELETED))
-            report(f"{len(items):,} of {len(states):,} versions read")
+            report(f"{len(items):,} of {len(states):,} schema versions read")
     return listing.SCHEMAS.view(items)
 
 

@@ -62,7 +62,7 @@ def mode_refusal(subject: str | None, mode: str | None) -> OperationFailed:
     target = "--global" if subject is None else "SUBJECT"
     hint = f"allow changes with `logctl schema mode READWRITE {target}`"
     if mode == IMPORT:
-        hint = f"finish an interrupted import with `logctl audit resume`, or {hint}"
+        hint = f"finish an interrupted schema import with `logctl audit resume`, or {hint}"
     return OperationFailed(f"{_owner(subject)} is in mode {mode}, which does not allow this change", hint)
 
 
@@ -98,13 +98,13 @@ class SetRegistrySetting(NamedTuple):
     def check(self) -> None:
         allowed = LEVELS if self.setting == COMPATIBILITY else MODES
         if self.value is not None and self.value not in allowed:
-            raise UsageError(f"{self.setting}: {self.value!r} is not one of {', '.join(allowed)}")
+            raise UsageError(f"schema registry {self.setting}: {self.value!r} is not one of {', '.join(allowed)}")
         if self.subjects is None and self.value is None:
-            hint = f"set the global {self.setting} to one of {', '.join(allowed)}"
-            raise UsageError(f"the global {self.setting} cannot be reset to a default", hint)
+            hint = f"set the schema registry's global {self.setting} to one of {', '.join(allowed)}"
+            raise UsageError(f"the schema registry's global {self.setting} cannot be reset to a default", hint)
         if self.subjects is not None and self.value == "READONLY_OVERRIDE":
             raise UsageError(
-                "mode READONLY_OVERRIDE applies only to the whole registry",
+                "mode READONLY_OVERRIDE applies only to the whole schema registry",
                 "to make a subject read-only, use mode READONLY",
             )
         if self.force and self.value != IMPORT:
@@ -135,7 +135,7 @@ class SetRegistrySetting(NamedTuple):
             if kept and (self.setting, self.value) == (COMPATIBILITY, None):  # for a resume between the two requests
                 step = step._replace(arguments={**step.arguments, OTHER_CONFIG: kept})
             steps.append(step)
-        target = "the registry" if self.subjects is None else f"subject {listed(self.subjects)}"
+        target = "the schema registry" if self.subjects is None else f"subject {listed(self.subjects)}"
         wants = Wants(looks=tuple(change.resource for change in changes))
         title = f"set the {self.setting} of {target}"
         return Plan(title, tuple(changes), tuple(steps), tuple(notes), tuple(warnings), wants=wants)
@@ -168,7 +168,7 @@ def setting_step(
 
 
 def _owner(subject: str | None) -> str:
-    return "the registry" if subject is None else f"subject {subject}"
+    return "the schema registry" if subject is None else f"subject {subject}"
 
 
 def _outcome(subject: str | None, setting: str, value: str | None, when: str) -> str:
@@ -191,7 +191,7 @@ def _set_mode(cluster: Cluster, arguments: Mapping[str, Any], deadline: Deadline
     if mode == IMPORT and not force and (registry.subjects() if subject is None else registry.versions(subject)):
         raise OperationFailed(
             f"{_owner(subject)} has schemas already, but the mode IMPORT requires that there are none",
-            "add --force to set the mode IMPORT anyway",
+            "add --force to set the schema registry mode IMPORT anyway",
         )
     if not dry:
         registry.set_mode(subject, mode, force=True)  # without force, Confluent drops soft-deleted versions

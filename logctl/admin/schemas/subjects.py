@@ -60,7 +60,7 @@ def prefetched(
     try:
         for page in registry.pages(deleted=deleted):
             found.update({(entry.subject, entry.version): entry for entry in page})
-            report(f"{len(found):,} versions read")
+            report(f"{len(found):,} schema versions read")
     except AccessDenied:
         return {}
     return found

@@ -169,7 +169,8 @@ class RestartQuery(NamedTuple):
         old, *others = find_queries(definitions, self.word)
         if others:
             ids = listed([query.id for query in (old, *others)], 5)
-            raise UsageError(f"several queries write to {label(old.sink)}: {ids}", "name one query by its id")
+            hint = "name one continuous query by its id"
+            raise UsageError(f"several continuous queries write to {label(old.sink)}: {ids}", hint)
         self._refuse_running(session, old)
         new_queries.existing_topic(session, old.sink.topic)
         topics = {name: new_queries.existing_topic(session, name) for name in old.input_topics}
@@ -233,10 +234,10 @@ def _after_commits(
     ids, offsets, warnings = new_queries.topic_ids(topics), dict(firsts), []
     for name in (name for name in topics if name not in whole):
         if query.topic_ids.get(name) != ids.get(name):
-            warnings.append(f"topic {name} was deleted and created again, so the query reads it from its beginning")
+            warnings.append(f"topic {name} was deleted and created again, so the SQL query reads it from its beginning")
             continue
         wanted = [committed.get((name, n), query.start_offset(name, n)) for n in range(len(firsts[name]))]
         offsets[name] = tuple(map(max, wanted, firsts[name]))
         if gone := sum(offsets[name]) - sum(wanted):
-            warnings.append(f"the query skips {counted(gone, 'unread offset')} that topic {name} no longer has")
+            warnings.append(f"the SQL query skips {counted(gone, 'unread offset')} that topic {name} no longer has")
     return offsets, warnings

@@ -77,7 +77,7 @@ class CreateDefinitions(NamedTuple):
             return f"apply {counted(len(self.statements), 'statement')}"
         statement = self.statements[0].statement
         if isinstance(statement, InsertSelect):
-            return f"start a query that writes to {statement.name}"
+            return f"start a continuous query that writes to {statement.name}"
         return f"create {statement.kind.lower()} {statement.name}"
 
 
@@ -225,9 +225,15 @@ class _DefinitionDraft:
         if query is None:
             return None
         if query.engine != options.engine:
-            problem = f"query {query.id} already runs this statement on the engine {query.engine}, not {options.engine}"
+            problem = (
+                f"query {query.id} already runs this statement on the SQL engine '{query.engine}', "
+                f"not on '{options.engine}'"
+            )
             removal = "terminate the query" if is_insert else f"DROP {label(plan.sink)}"
-            hint = f"to keep the query, use --engine {query.engine}; to run it on {options.engine}, {removal} first"
+            hint = (
+                f"to keep the query, use --engine {query.engine}; "
+                f"to run it with --engine {options.engine}, {removal} first"
+            )
             self._object(problem, hint, is_tolerant)
         elif query not in (*self._queries, *self._unsubmitted):
             is_unsubmitted = query.engine == "flink" and query.flink_job_id is None
@@ -358,7 +364,7 @@ def _difference(topic: str, shape: Sequence[int | None], properties: WithPropert
     wanted = (properties.partitions, properties.replicas)
     for noun, actual, number in zip(("partition", "replica"), shape, wanted, strict=True):
         if actual is not None and number not in (None, actual):
-            return f"topic {topic} has {counted(actual, noun)}, but the statement needs {number}"
+            return f"topic {topic} has {counted(actual, noun)}, but the CREATE statement needs {number}"
     return ""
 
 

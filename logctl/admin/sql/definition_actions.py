@@ -78,20 +78,20 @@ def _with_topic_ids(cluster: Cluster, query: QueryDefinition, deadline: Deadline
         if not (missing := [name for name in names if name not in topics]):
             break
         if patience.expired:
-            raise StalePlan(f"topic {missing[0]} has been deleted since the plan was made", _REPEAT)
+            raise StalePlan(f"topic {missing[0]} has been deleted since this change was planned", _REPEAT)
         backoff.pause(patience)
     identified = names if query.engine == "flink" else query.input_topics
     ids = {name: topics[name].id_text for name in identified if any(topics[name].topic_id)}
     for name, planned in query.topic_ids.items():
         if name in query.input_topics and ids.get(name) != planned:
-            raise StalePlan(f"topic {name} has been deleted and created again since the plan was made", _REPEAT)
+            raise StalePlan(f"topic {name} has been deleted and created again since this change was planned", _REPEAT)
     firsts = {name: (0,) * len(topics[name].partitions) for name in query.input_topics}
     return query._replace(topic_ids=ids, start_offsets={**firsts, **query.start_offsets})
 
 
 def _existing(definitions: SqlDefinitions, query_id: str) -> QueryDefinition:
     if query_id not in definitions.queries:
-        raise StalePlan(f"query {query_id} has been terminated since the plan was made", _REPEAT)
+        raise StalePlan(f"query {query_id} has been terminated since this change was planned", _REPEAT)
     return definitions.queries[query_id]
 
 

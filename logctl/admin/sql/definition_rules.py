@@ -103,7 +103,7 @@ def _additions(definitions: SqlDefinitions, edit: DefinitionEdit) -> Iterator[De
 
 def _stale(event: str) -> StalePlan:
     hint = "check the definitions with SHOW STREAMS, SHOW TABLES and SHOW QUERIES, then repeat the command"
-    return StalePlan(f"{event} since the plan was made", hint)
+    return StalePlan(f"{event} since this change was planned", hint)
 
 
 def refuse_unreadable(definitions: SqlDefinitions, key: str) -> None:

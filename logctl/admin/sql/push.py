@@ -113,7 +113,7 @@ class _PushRun:
                 yield rows
         except duckdb.OutOfMemoryException:
             raise OperationFailed(
-                "the query's state exceeds the memory limit", "raise the query's memory limit with --memory"
+                "the SQL query's state exceeds its memory limit", "raise the query's memory limit with --memory"
             ) from None
         except duckdb.Error as error:
             raise OperationFailed(f"the query has failed: {str(error).partition(chr(10))[0]}") from None

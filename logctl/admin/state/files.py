@@ -184,7 +184,7 @@ def load_state(paths: Iterable[str]) -> Declared:
     files = files_of(paths)
     documents = [document for file in files for document in read_documents(file)]
     if not documents:
-        raise UsageError(f"no resources are declared in {', '.join(files)}")
+        raise UsageError(f"no topics, ACLs or other resources are declared in {', '.join(files)}")
     return declared_in(documents, files)
 
 
@@ -227,7 +227,7 @@ def _refuse_conflicts(declared: Declared) -> None:
         if before is not item:
             twice = f"declared twice; first in {before.where}"
             if before.owner != item.owner:
-                twice = f"claimed by two owners: {before.owner} ({before.where}) and {item.owner}"
+                twice = f"declared in the state files of two owners: {before.owner} ({before.where}) and {item.owner}"
             raise UsageError(f"{item.where}: {item} is {twice}", f"declare {item} only once")
         thing, owner = thing_of(item.wanted), owners[item.owner]
         if owner.limits(item.kind) and not owner.covers(item.kind, thing):

@@ -133,7 +133,7 @@ class ApplyState(NamedTuple):
             f"apply the state files with {' or '.join(f'`owner: {owner.name}`' for owner in self.declared.owners)}",
             _one_for_each(change for plan in plans for change in plan.changes),
             steps,
-            () if steps else ("the cluster already matches the declared state",),
+            () if steps else ("the cluster already matches the state files",),
             (
                 *(warning for part in parts for warning in part.warnings),
                 *dict.fromkeys(warning for plan in plans for warning in plan.warnings),

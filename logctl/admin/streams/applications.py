@@ -192,7 +192,8 @@ def _not_an_application(name: str, groups: _Groups) -> OperationFailed:
         )
     near = near_names(name, groups.names())
     hint = f"did you mean {' or '.join(near)}?" if near else "run `logctl stream list` to list the applications"
-    return OperationFailed(f"application {name} does not exist: it has neither a group nor internal topics", hint)
+    message = f"Kafka Streams application {name} does not exist: it has neither a group nor internal topics"
+    return OperationFailed(message, hint)
 
 
 class HiddenTopics(NamedTuple):
@@ -209,7 +210,8 @@ def hidden_topics(cluster: Cluster, names: Iterable[str], deadline: Deadline) ->
     denied = {topic for topic, error in refused.items() if isinstance(error, AccessDenied)}
     internal: dict[str, LogctlError] = {
         name: AccessDenied(
-            f"internal topics of application {name} may be hidden: this user may not describe all topics {name}-*",
+            f"internal topics of Kafka Streams application {name} may be hidden: "
+            f"this user may not describe all topics {name}-*",
             f"ask for the permissions Describe and DescribeConfigs on the topic prefix {name}-",
         )
         for topic, name in probes.items()

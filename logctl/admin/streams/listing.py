@@ -22,7 +22,9 @@ class ApplicationThread(TypedDict):
 
 
 class ApplicationInstance(TypedDict):
-    process_id: Annotated[str | None, "the instance's process id; null if not reported, as during a rebalance"]
+    process_id: Annotated[
+        str | None, "the Kafka Streams instance's process id; null if not reported, as during a rebalance"
+    ]
     client_id: str
     host: str
     threads: list[ApplicationThread]
@@ -37,7 +39,7 @@ class ApplicationTopic(TypedDict):
     lag: Annotated[int | None, "number of unread records in the topic; null: no committed offset, or not reported"]
     size_bytes: Annotated[int | None, "size of an internal topic on its leaders; null: input topic, or not reported"]
     doubt: Annotated[
-        str | None, "why it is uncertain that the application owns this topic; null if the ownership is certain"
+        str | None, "why it is uncertain that the Kafka Streams application owns this topic; null if it is certain"
     ]
 
 
@@ -52,7 +54,9 @@ class ListedApplication(TypedDict):
     ]
     input_topics: list[str]
     internal_topic_count: int
-    internal_bytes: Annotated[int | None, "size of the internal topics on their leaders; null: not reported"]
+    internal_bytes: Annotated[
+        int | None, "size of the application's internal topics on their leaders; null: not reported"
+    ]
 
 
 class DescribedApplication(ListedApplication):

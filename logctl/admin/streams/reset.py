@@ -54,7 +54,10 @@ class ApplicationResetRequest(NamedTuple):
         for topic in (*self.inputs, *self.intermediate):
             check_name(topic)
         if both := sorted(set(self.inputs) & set(self.intermediate)):
-            raise UsageError(f"topic {both[0]} is named both as an input topic and as an intermediate topic")
+            raise UsageError(
+                f"topic {both[0]} is named both as an input topic and as an intermediate topic "
+                "of the Kafka Streams application"
+            )
 
     def resolve(self, session: Session) -> ResetApplication:
         """Raises if a group or a topic that the decision needs could not be read."""
@@ -74,7 +77,7 @@ class ApplicationResetRequest(NamedTuple):
         inputs = inputs or self._committed_inputs(application, hidden.inputs)
         deleted, warnings = choose_topics(application, self.selected, self.kept, {*inputs, *self.intermediate})
         if left := [topic for topic in application.inputs if topic not in (*inputs, *self.intermediate)]:
-            warnings.append(f"the committed offsets of these input topics are not reset: {_some(left)}")
+            warnings.append(f"the committed offsets of these Kafka Streams input topics are not reset: {_some(left)}")
         resets = [prepare(cluster, _scope(self.name, inputs), self.target, {self.name: filed}, deadline)]
         if self.intermediate:
             end = ResetTarget(ResetTo.LATEST)
@@ -95,7 +98,8 @@ class ApplicationResetRequest(NamedTuple):
             raise AccessDenied(hidden.message, hint)
         inputs = tuple(topic for topic in application.inputs if topic not in self.intermediate)
         if not inputs:
-            raise OperationFailed(f"application {self.name} has no committed offsets in input topics", hint)
+            message = f"Kafka Streams application {self.name} has no committed offsets in input topics"
+            raise OperationFailed(message, hint)
         return inputs
 
 
@@ -130,10 +134,14 @@ def choose_topics(
             f"Kafka Streams application {application.name}"
         )
     if left := [topic for topic in internal if topic not in deleted]:
-        warnings.append(f"these internal topics of application {application.name} are not deleted: {_some(left)}")
+        warnings.append(
+            f"these internal topics of Kafka Streams application {application.name} are not deleted: {_some(left)}"
+        )
     for owner in sorted({owner.application for owner in application.foreign.values()}):
         topics = [topic for topic, found in application.foreign.items() if found.application == owner]
-        warnings.append(f"these topics belong to another application, {owner}, and are not deleted: {_some(topics)}")
+        warnings.append(
+            f"these topics belong to another Kafka Streams application, {owner}, and are not deleted: {_some(topics)}"
+        )
     return deleted, warnings
 
 
@@ -159,7 +167,7 @@ def _undecided(application: StreamsApplication, topics: Sequence[str]) -> Operat
     doubts = _some([f"{topic} ({owners[topic].doubt})" for topic in topics])
     kind = AccessDenied if any(owners[topic].denied for topic in topics) else OperationFailed
     return kind(
-        f"these topics might not be internal topics of application {name}: {doubts}",
+        f"these topics might not be internal topics of Kafka Streams application {name}: {doubts}",
         "name each topic that must not be deleted with --keep-topic or --input-topic, "
         f"and add --internal-topic '{name}-*' to delete the application's other internal topics",
     )
@@ -167,7 +175,7 @@ def _undecided(application: StreamsApplication, topics: Sequence[str]) -> Operat
 
 def _running(name: str, members: Sequence[str]) -> OperationFailed:
     return OperationFailed(
-        f"application {name} has active members: {_some(list(dict.fromkeys(members)))}",
+        f"Kafka Streams application {name} has active members: {_some(list(dict.fromkeys(members)))}",
         "stop all instances of the Kafka Streams application; they stay in the group until their sessions time out "
         "or --force removes them",
     )
@@ -201,11 +209,14 @@ class ResetApplication(NamedTuple):
             warnings += doubts
         deletions = DeleteTopics(self.topics, if_exists=True).plan(snapshot)
         if not (deletions.steps or is_live(state)) and offsets.items() <= positions(state).items():
-            note = f"application {self.name} is at the requested offsets and has no internal topics to delete"
+            note = (
+                f"Kafka Streams application {self.name} is at the requested offsets "
+                "and has no internal topics to delete"
+            )
             return Plan(title, notes=(note,), warnings=tuple(warnings), cluster_id=snapshot.cluster_id)
         if is_live(state):
             warnings.append(
-                "an application instance that is still running will rejoin the group, and then fail or compute wrong "
+                "a Kafka Streams instance that is still running will rejoin the group, and then fail or compute wrong "
                 "results"
             )
         warnings.append(

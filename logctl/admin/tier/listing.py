@@ -48,8 +48,8 @@ class ListedTier(TypedDict):
     ]
     remote_only_records: Annotated[int | None, "number of offsets that are only in remote storage; null: not reported"]
     remote_segments: Annotated[int | None, "number of segments in remote storage; null: not reported"]
-    backlog_bytes: Annotated[int | None, "size of the closed segments that are not uploaded yet; null: not reported"]
-    backlog_segments: Annotated[int | None, "number of closed segments that are not uploaded yet; null: not reported"]
+    backlog_bytes: Annotated[int | None, "size of closed segments not yet in remote storage; null: not reported"]
+    backlog_segments: Annotated[int | None, "number of closed segments not yet in remote storage; null: not reported"]
     waiting_since_ms: Annotated[
         int | None,
         "when the pending upload to remote storage last made progress, in ms since 1970; "

@@ -60,7 +60,9 @@ class RestoreRequest(NamedTuple):
         store = open_named_store(self.url, self.store_settings)
         folder = self._folder(store)
         with session.front_end.progress() as show:
-            selections = select_records(store, folder, lambda done, of: show(f"read {done:,} of {of:,} manifests"))
+            selections = select_records(
+                store, folder, lambda done, of: show(f"read {done:,} of {of:,} manifests of remote segments")
+            )
         session.deadline.renew()
         if not self.skip_damaged:
             refuse_faults(selections)

@@ -170,7 +170,7 @@ class EnableTier(NamedTuple):
         total = limits_text(tier.retention_ms, tier.retention_bytes)
         deleted = f"records beyond the total retention ({total}) are deleted from the disks and from remote storage"
         return (
-            f"topic {self.topic}: closed segments are uploaded; the brokers' disks keep "
+            f"topic {self.topic}: closed segments are uploaded to remote storage; the brokers' disks keep "
             f"{'all records' if local == 'unlimited' else f'{local} of each partition'}; "
             f"{'no record is deleted' if total == 'unlimited' else deleted}"
         )
@@ -179,8 +179,8 @@ class EnableTier(NamedTuple):
         tier = topic_tier(self.topic, after)
         if (tier.local_retention_ms, tier.local_retention_bytes) == (tier.retention_ms, tier.retention_bytes):
             yield (
-                f"the local retention of topic {self.topic} equals its total retention, so uploads free no disk space; "
-                "give --local-retention or --local-size"
+                f"the local retention of topic {self.topic} equals its total retention, "
+                "so uploads to remote storage free no disk space; give --local-retention or --local-size"
             )
 
 

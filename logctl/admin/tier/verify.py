@@ -215,7 +215,7 @@ class _TierVerifier:
             if time.monotonic() - self._shown_s >= _PROGRESS_S:
                 self._shown_s = time.monotonic()
                 read = f", {size_text(self._done_bytes)} of {size_text(self._total_bytes)}" if self._read_all else ""
-                self._show(f"checked {self._done_segments:,} of {self._total_segments:,} segments{read}")
+                self._show(f"checked {self._done_segments:,} of {self._total_segments:,} remote segments{read}")
 
     # -- findings ------------------------------------------------------------------------------------------------------
 

@@ -32,9 +32,9 @@ class VerifiedTier(TypedDict):
     deleted: Annotated[bool, "whether the topic with this topic id has been deleted"]
     verdict: Annotated[
         Literal["ok", "faulty", "unknown"],
-        "result of the topic's check; unknown: no fault was found, but an error left a part unchecked",
+        "result of the topic's tiered storage check; unknown: no fault was found, but an error left a part unchecked",
     ]
-    segments: Annotated[int, "number of uploaded segments that were checked"]
+    segments: Annotated[int, "number of remote segments that were checked"]
     size_bytes: Annotated[int, "size of the record batches in the checked segments"]
     findings: list[TierFinding]
 

@@ -122,7 +122,7 @@ class CreateTopic(NamedTuple):
             for key, wanted in self._after().items()
             if not isinstance(wanted, Mapping) and state[key] != wanted
         ] + [
-            f"topic {self.name} has {key}={state['configs'].get(key, '(default)')}, not the requested {value}"
+            f"topic {self.name} has {key}={state['configs'].get(key, '(default)')}, not the requested {key}={value}"
             for key, value in self.configs.items()
             if not same_value(key, snapshot.types.get(key, "unknown"), state["configs"].get(key), value)
         ]

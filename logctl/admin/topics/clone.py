@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 _NOT_COPIED: Final = {
     **dict.fromkeys(OF_A_MOVE, "is a temporary reassignment throttle"),
-    COPY_DISABLE: "only stops or resumes that topic's uploads to remote storage",
+    COPY_DISABLE: "only stops or resumes the original topic's uploads to remote storage",
 }
 
 
@@ -104,7 +104,8 @@ class CloneTopic(NamedTuple):
         )
         plan = create.plan(snapshot)
         notes = tuple(
-            f"the clone {self.target} does not get the setting {name} of {self.source}, which {_NOT_COPIED[name]}"
+            f"the clone {self.target} does not get the setting {name} of topic {self.source}: "
+            f"this setting {_NOT_COPIED[name]}"
             for name in left
         )
         warnings = (*plan.warnings, *notes) if plan.steps else plan.warnings

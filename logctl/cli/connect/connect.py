@@ -22,13 +22,18 @@ _Host = Annotated[
     str | None,
     typer.Option(
         metavar="ADDRESS",
-        help="Listen address of the REST API. Default: 127.0.0.1. A non-loopback address needs TLS and a login.",
+        help="Listen address of the Connect worker's REST API. Default: 127.0.0.1. "
+        "A non-loopback address needs TLS and a login.",
     ),
 ]
 _Port = Annotated[
     int | None,
     typer.Option(
-        "--port", metavar="PORT", min=0, max=65535, help="Port of the REST API; 0 picks a free port. Default: 8083."
+        "--port",
+        metavar="PORT",
+        min=0,
+        max=65535,
+        help="Port of the Connect worker's REST API; 0 picks a free port. Default: 8083.",
     ),
 ]
 _Settings = Annotated[
@@ -39,7 +44,7 @@ _Config = Annotated[
     str | None,
     typer.Option(metavar="FILE", help="File of Connect worker settings; settings given with -c override the file."),
 ]
-_Heap = Annotated[str, typer.Option(metavar="SIZE", help="Maximum heap of the worker's JVM, such as 512m or 2g.")]
+_Heap = Annotated[str, typer.Option(metavar="SIZE", help="Maximum JVM heap of the Connect worker, such as 512m or 2g.")]
 _LogLevel = Annotated[str, typer.Option(metavar="warn|info|debug", help="Log level of the worker and its connectors.")]
 _Version = Annotated[
     str | None,

@@ -48,7 +48,8 @@ def install_command(
         ),
     ],
     name: Annotated[
-        str | None, typer.Option("--name", metavar="NAME", help="Name of the plugin. Default: the artifact's name.")
+        str | None,
+        typer.Option("--name", metavar="NAME", help="Name of the Connect plugin. Default: the artifact's name."),
     ] = None,
     repository: Annotated[
         str | None,
@@ -78,7 +79,7 @@ def install_command(
     try:
         for source in wanted:
             if is_installed(home, source):
-                note(f"plugin {source.name} is already installed")
+                note(f"Connect plugin {source.name} is already installed")
             else:
                 _install(home, source)
                 has_changed = True

@@ -18,11 +18,13 @@ def reset_flags(
     *,
     export: Annotated[
         bool,
-        typer.Option("--export", help="Print the new offsets as CSV that --from-file can read later; change nothing."),
+        typer.Option(
+            "--export", help="Print the new group offsets as CSV that --from-file can read later; change nothing."
+        ),
     ] = False,
     to_file: Annotated[
         str | None,
-        typer.Option("--to-file", metavar="FILE", help="Write the new offsets to this CSV file; change nothing."),
+        typer.Option("--to-file", metavar="FILE", help="Write the new group offsets to this CSV file; change nothing."),
     ] = None,
     verb: Annotated[bool, typer.Option("--reset-offsets", hidden=True)] = False,
 ) -> dict[str, Any] | ExportOffsets:

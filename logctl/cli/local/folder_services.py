@@ -77,7 +77,8 @@ def parse_services(text: str) -> Wanted:
         kind, colon, port = item.strip().partition(":")
         if kind not in DEFAULT_PORTS:
             raise UsageError(
-                f"--with: {kind!r} is not a service", f"give --with services from {', '.join(DEFAULT_PORTS)}, or 'none'"
+                f"--with: {kind!r} is not a service that `logctl up` can start",
+                f"give --with 'none', or a comma-separated list of these services: {', '.join(DEFAULT_PORTS)}",
             )
         if kind in wanted:
             command = f"logctl {kind} run{' --port PORT' if DEFAULT_PORTS[kind] else ''}"

@@ -281,7 +281,10 @@ def check_rehearsal(
                 f"--fault: the playbook has no step {fault.step}", f"steps of the playbook: {', '.join(steps)}"
             )
         if fault.node_id not in nodes:
-            raise UsageError(f"--fault: there is no node {fault.node_id}", f"known nodes: {', '.join(map(str, nodes))}")
+            raise UsageError(
+                f"--fault: there is no node {fault.node_id} in the rehearsal's test cluster",
+                f"known nodes: {', '.join(map(str, nodes))}",
+            )
 
 
 def rehearse_steps(

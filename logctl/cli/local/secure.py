@@ -53,7 +53,7 @@ def confirm_open_listeners(folder: Path | None, settings: Sequence[str]) -> None
         f"listening on {', '.join(opened)} lets other machines read and delete all data without a login; "
         "add --insecure to accept the risk"
     )
-    if can_ask() and not agreed("Start without a login"):
+    if can_ask() and not agreed("Start although clients need no login"):
         raise Declined(
             "no node was started: opening a listener without a login was not confirmed",
             "docs/security.md shows how to make clients log in on a listener",

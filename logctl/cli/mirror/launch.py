@@ -38,7 +38,7 @@ _REGISTRY_TIMEOUT_S: Final = 15.0
 _SHOWN_FAILURES: Final = 50
 _NOT_MOVED: Final = {
     GroupVerdict.ACTIVE_ON_TARGET: "the groups have members on the target cluster",
-    GroupVerdict.FOREIGN_OFFSET: "the groups have offsets on the target that the mirror did not write",
+    GroupVerdict.FOREIGN_OFFSET: "the groups have offsets on the target cluster that the mirror did not write",
     GroupVerdict.NOT_TRANSLATED: "some of the offsets cannot be translated",
 }
 
@@ -176,14 +176,13 @@ def _summarize(mirror: str, result: PassResult) -> None:
 def _summarize_groups(result: PassResult) -> None:
     if result.groups and not any(problem.area == "groups" for problem in result.problems):
         moved = sum(verdicts.isdisjoint(_NOT_MOVED) for verdicts in result.groups.values())
-        output.write(
-            f"translated offsets are on the target cluster for {moved:,} of {counted(len(result.groups), 'group')}\n"
-        )
+        total = counted(len(result.groups), "consumer group")
+        output.write(f"translated offsets are on the target cluster for {moved:,} of {total}\n")
     for verdict, reason in _NOT_MOVED.items():
         if groups := [group for group, verdicts in result.groups.items() if verdict in verdicts]:
-            outcome = "the offsets of these groups were not all copied to the target cluster"
+            outcome = "the offsets of these consumer groups were not all copied to the target cluster"
             output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))
     if groups := [group for group, verdicts in result.groups.items() if GroupVerdict.INEXACT in verdicts]:
-        reason = "their offsets are too old for the mirror to translate, or precede the target's first record"
-        outcome = "on the target cluster, these groups may read records again or miss records"
+        reason = "their offsets are too old for the mirror to translate, or precede the target topic's first record"
+        outcome = "on the target cluster, these consumer groups may read records again or miss records"
         output.warn(neutral(f"{outcome}, because {reason}: {listed(groups, 10)}"))

@@ -56,13 +56,16 @@ _Once = Annotated[
     bool,
     typer.Option(
         "--once",
-        help="Copy up to the source's current end offsets, commit the groups' translated offsets on the target "
-        "cluster, and exit.",
+        help="Copy up to the source cluster's current end offsets, commit the consumer groups' translated offsets on "
+        "the target cluster, and exit.",
     ),
 ]
 _DryRun = Annotated[
     bool,
-    typer.Option("--dry-run", help="Show the topics, sizes, settings and groups that would be copied; write nothing."),
+    typer.Option(
+        "--dry-run",
+        help="Show the topics, sizes, settings and consumer groups that the mirror would copy; write nothing.",
+    ),
 ]
 _Output = Annotated[Format | None, typer.Option("-o", "--output", help="With --dry-run: the output format.")]
 _File = Annotated[

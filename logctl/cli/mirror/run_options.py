@@ -111,8 +111,8 @@ def _check_patterns(options: Mapping[str, Any]) -> None:
     groups = [*options.get("groups", ()), *options.get("exclude-groups", ())]
     if sum(len(ascii(pattern)) + 4 for pattern in (*topics, *groups)) > _MAX_PATTERN_BYTES:
         raise UsageError(
-            "the topic and group patterns exceed 256 KiB in total",
-            "replace lists of topic or group names by patterns such as 'orders-*'",
+            "the mirror's topic and consumer group patterns exceed 256 KiB in total",
+            "replace lists of topic or consumer group names by patterns such as 'orders-*'",
         )
     for pattern in topics:
         if not _TOPIC_PATTERN.fullmatch(pattern):
@@ -121,7 +121,10 @@ def _check_patterns(options: Mapping[str, Any]) -> None:
                 "give a topic name or a shell pattern such as 'orders-*', and repeat the option for each pattern",
             )
     if "" in groups:
-        raise UsageError("a group pattern is empty", "give a group name or a shell pattern such as 'billing-*'")
+        raise UsageError(
+            "one of the mirror's consumer group patterns is empty",
+            "give a consumer group name or a shell pattern such as 'billing-*'",
+        )
 
 
 def durations_s(options: Mapping[str, Any]) -> list[float]:

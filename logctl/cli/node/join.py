@@ -291,7 +291,8 @@ def _defaults(session: Session, asked: _Asked, welcome: JoinInfo) -> list[str]:
 
     if session.approach.protocol != "PLAINTEXT" and not any(entry.name == _PROTOCOLS for entry in asked.given):
         raise UsageError(
-            f"this cluster uses {session.approach.protocol}, and the new node would listen in plain text",
+            f"this cluster uses the security protocol {session.approach.protocol}, and the new node would listen in "
+            "plain text",
             "give the node's listeners with --listener, and the cluster's security settings with -c: docs/security.md",
         )
     address = session.cluster.entrance(session.deadline)

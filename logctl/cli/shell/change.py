@@ -88,7 +88,7 @@ def _continuation(session: Session, operation: Operation | Unresolved, flags: Ch
         run = resumed_run(session, record, origin)
     except StalePlan:
         return None
-    output.note(f"continuing the interrupted plan {record.plan_id}")
+    output.note(f"continuing the interrupted plan {record.plan_id} from the audit journal")
     return run
 
 
@@ -119,7 +119,7 @@ def resume(session: Session, record: JournalledPlan, flags: ChangeFlags) -> int:
     origin = Origin(flags.command, resumes=record.plan_id)
     run = resumed_run(session, record, origin)
     if not run.plan.steps:
-        run.plan = run.plan._replace(notes=(f"every step of plan {record.plan_id} is done",))
+        run.plan = run.plan._replace(notes=(f"every step of plan {record.plan_id} in the audit journal is done",))
     return carry_out(run, flags)
 
 

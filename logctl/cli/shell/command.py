@@ -364,7 +364,7 @@ def _with_mirror_target(common: dict[str, Any]) -> dict[str, Any]:
     for name, flag, variable in (("bootstrap", "-b", "LOGCTL_BOOTSTRAP_SERVER"), ("context", "-C", "LOGCTL_CONTEXT")):
         if common[name] and common[name] != os.environ.get(variable):
             raise UsageError(
-                f"--to and {flag} both name the target cluster, so they cannot be combined",
+                f"--to and {flag} both name the mirror's target cluster, so they cannot be combined",
                 f"give either --to or {flag}, not both",
             )
     named = named_cluster(common["mirror_target"])

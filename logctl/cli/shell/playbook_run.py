@@ -107,7 +107,7 @@ class PlaybookAccount:
         elif isinstance(event, PlaybookStepChanged):
             record = event.record
             self._turned_back = self._turned_back or record.state in (TAKEN_BACK, STAYS)
-            self._pulse.doing = f"step {record.key}: {record.title}"
+            self._pulse.doing = f"playbook step {record.key}: {record.title}"
             if self._seen > _SEEN_SHOWN:
                 self._pulse.print_line(f"{record.key}  and {self._seen - _SEEN_SHOWN} more")
             self._seen = 0
@@ -117,7 +117,9 @@ class PlaybookAccount:
         elif isinstance(event, PlaybookRollsBack):
             self._turned_back = True
         elif isinstance(event, PlaybookWaits):
-            self._pulse.doing = f"step {event.key}: {event.sentence}; the wait times out in {event.left_s:.0f} s"
+            self._pulse.doing = (
+                f"playbook step {event.key}: {event.sentence}; the wait times out in {event.left_s:.0f} s"
+            )
         elif isinstance(event, PlaybookTells):
             (self._pulse.print_line if self._as_data else self._pulse.write)(event.text)
         elif isinstance(event, PlaybookProgress):
@@ -132,11 +134,11 @@ class PlaybookAccount:
     def _progress(self, event: PlaybookProgress) -> None:
         inner = event.event
         if isinstance(inner, StepStarted):
-            self._pulse.doing = f"step {event.key}: {inner.step.sentence}"
+            self._pulse.doing = f"playbook step {event.key}: {inner.step.sentence}"
         elif isinstance(inner, Progressed):
-            self._pulse.doing = f"step {event.key}: {progress_text(inner)}"
+            self._pulse.doing = f"playbook step {event.key}: {progress_text(inner)}"
         elif isinstance(inner, Waiting):
-            self._pulse.doing = f"step {event.key}: waiting until the cluster shows the step's change"
+            self._pulse.doing = f"playbook step {event.key}: waiting until the cluster shows the step's change"
         elif isinstance(inner, GateClosed):
             self._pulse.print_line(f"{event.key}  waiting: {'; '.join(inner.sentences)}")
         elif isinstance(inner, Verified):

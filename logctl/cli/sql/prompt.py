@@ -83,7 +83,7 @@ def _run_reported(run: Callable[[str], object], text: str) -> None:
         finally:
             output.flush()
     except KeyboardInterrupt:
-        output.note("the statement was interrupted")
+        output.note("the SQL statement was interrupted")
     except LogctlError as error:
         output.fail(error)
 

@@ -31,7 +31,7 @@ _StateDir = Annotated[
         help="Folder for the local state of continuous SQL queries. Default: ~/.local/state/logctl/sql.",
     ),
 ]
-_Memory = Annotated[str, typer.Option("--memory", metavar="SIZE", help="Memory limit of each query, such as 2GiB.")]
+_Memory = Annotated[str, typer.Option("--memory", metavar="SIZE", help="Memory limit of each SQL query, such as 2GiB.")]
 _SessionTimeout = Annotated[
     str,
     typer.Option(

@@ -46,7 +46,7 @@ def read_statements(argument: str | None, files: Sequence[str]) -> list[ScriptSt
 def statements_of(text: str, source: str) -> list[ScriptStatement]:
     """Raises UsageError."""
     if any(character == "\0" or "\ud800" <= character <= "\udfff" for character in set(text)):
-        raise UsageError(f"{source or 'the statement'} contains a NUL character or bytes that are not UTF-8")
+        raise UsageError(f"{source or 'the SQL statement'} contains a NUL character or bytes that are not UTF-8")
     found = split_statements(text)
     if source:
         return [ScriptStatement(one.text, f"{source}, statement at line {one.line}") for one in found]
@@ -56,5 +56,5 @@ def statements_of(text: str, source: str) -> list[ScriptStatement]:
 
 def _required(statements: list[ScriptStatement], source: str) -> list[ScriptStatement]:
     if not statements:
-        raise UsageError(f"{source} contains no statement", 'give a SQL statement, as in: logctl sql "SHOW TOPICS"')
+        raise UsageError(f"{source} contains no SQL statement", 'give a SQL statement, as in: logctl sql "SHOW TOPICS"')
     return statements

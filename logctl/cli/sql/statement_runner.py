@@ -124,7 +124,7 @@ class StatementRunner:
         layout = self._common.layout
         has_rows = bool(answer.columns) and self._options.parquet_file is None
         writer = result_writer(answer.columns, layout, is_endless=answer.is_endless) if has_rows else None
-        failure: LogctlError | None = Cancelled("the statement was interrupted")
+        failure: LogctlError | None = Cancelled("the SQL statement was interrupted")
         row_count = noted = 0
         try:
             for batch in answer.batches():

@@ -95,7 +95,7 @@ def _from_file(parameters: Parameters, path: str, key: str) -> str:
     _check_allowed(parameters, path)
     values = {pair.name: pair.value for pair in read(path)}
     if key not in values:
-        raise _NothingThereError(f"{path} has no property {key}")
+        raise _NothingThereError(f"{path} has no property named {key}")
     return values[key]
 
 

@@ -142,7 +142,7 @@ def _items(read: Read, name: str) -> list[str]:
 
 def _protocols(read: Read) -> str | None:
     offered = _items(read, "group.coordinator.rebalance.protocols")
-    return None if "classic" in offered else "group.coordinator.rebalance.protocols must include classic"
+    return None if "classic" in offered else "group.coordinator.rebalance.protocols must include the classic protocol"
 
 
 def _early_listeners(read: Read) -> str | None:

@@ -154,7 +154,7 @@ class Settings:
     def _unknown(self, entry: ConfigFileEntry, message: str, hint: str) -> None:
         if not entry.from_file:
             raise UsageError(f"{entry.place}: {message}", hint)
-        self.remarks.append(f"{entry.place}: {message}; it is ignored ({hint})")
+        self.remarks.append(f"{entry.place}: {message}; the setting is ignored ({hint})")
 
     def overlay(self, texts: Mapping[str, str]) -> None:
         """Values that were set while the cluster runs: they come first. One that was stored by a version that did not
@@ -428,7 +428,7 @@ class Settings:
             return
         if not self.voters and not self.seeds:
             raise UsageError(
-                f"{place}: this node is not a controller, and no address of the quorum is set",
+                f"{place}: this node is not a controller, and no address of the controller quorum is set",
                 f"set the controllers' addresses: {_SEEDS}=HOST:PORT,HOST:PORT",
             )
 
@@ -437,7 +437,7 @@ class Settings:
         ids = [voter.node_id for voter in voters]
         if voters and self.is_controller and self.node_id not in ids:
             raise UsageError(
-                f"{place}: this node ({self.node_id}) is not among the voters",
+                f"{place}: this node ({self.node_id}) is not among the voters of the controller quorum",
                 "add this node to controller.quorum.voters",
             )
         if not self.is_controller and self.node_id in ids:
@@ -547,7 +547,8 @@ def _hint(name: str) -> str:
 def _pair(text: str, place: str) -> tuple[str, str]:
     name, colon, protocol = text.partition(":")
     if not colon:
-        raise UsageError(f"{place}: {text!r} is not NAME:PROTOCOL", "map a listener to its protocol, like INTERNAL:SSL")
+        hint = "map a listener to its security protocol, like INTERNAL:SSL"
+        raise UsageError(f"{place}: the {_PROTOCOLS} entry {text!r} is not NAME:PROTOCOL", hint)
     return name.strip().upper(), protocol.strip().upper()
 
 
@@ -555,14 +556,16 @@ def _voter(text: str, place: str) -> QuorumVoterAddress:
     node_id, at, address = text.partition("@")
     host, colon, port = address.rpartition(":")
     if not at or not colon or not node_id.isdecimal() or not port.isdecimal():
-        raise UsageError(f"{place}: {text!r} is not ID@HOST:PORT", "write each voter like 1@127.0.0.1:9093")
+        hint = "write each quorum voter like 1@127.0.0.1:9093"
+        raise UsageError(f"{place}: the quorum voter {text!r} is not ID@HOST:PORT", hint)
     return QuorumVoterAddress(int(node_id), host.strip("[]"), int(port))
 
 
 def _seed(text: str, place: str) -> ListenerAddress:
     host, colon, port = text.rpartition(":")
     if not colon or not port.isdecimal():
-        raise UsageError(f"{place}: {text!r} is not HOST:PORT", "write each address like 127.0.0.1:9093")
+        hint = "write each controller address like 127.0.0.1:9093"
+        raise UsageError(f"{place}: the controller address {text!r} is not HOST:PORT", hint)
     return ListenerAddress("", "PLAINTEXT", host.strip("[]"), int(port))
 
 
@@ -571,7 +574,8 @@ def _listener(text: str, protocols: dict[str, str], place: str) -> ListenerAddre
     host, colon, port = rest.rpartition(":")
     if not scheme or not colon or not port.isdigit() or not 0 <= int(port) <= 65535:
         raise UsageError(
-            f"{place}: {text!r} is not NAME://host:port", "write each listener like PLAINTEXT://127.0.0.1:9092"
+            f"{place}: the listener {text!r} is not NAME://host:port",
+            "write each listener like PLAINTEXT://127.0.0.1:9092",
         )
     if name.upper() not in protocols:
         raise UsageError(

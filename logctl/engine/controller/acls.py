@@ -88,7 +88,7 @@ def _objection(entry: AccessControlEntry) -> str:
     if not entry.resource_name:
         return "The resource name of an ACL must not be empty"
     if entry.resource_type == AclResource.CLUSTER and entry.resource_name != CLUSTER_NAME:
-        return f"The only resource of type CLUSTER is named {CLUSTER_NAME}"
+        return f"An ACL for the resource type CLUSTER must have the resource name {CLUSTER_NAME}"
     if ":" not in entry.principal:
         return f"{entry.principal} is not a principal: its type is missing, as in User:{entry.principal}"
     if not entry.host:

@@ -37,7 +37,8 @@ def register_broker(
         return Decision([], BrokerRegistrationResponse(broker_epoch=before.epoch))
     if before is not None and heard_of and not before.in_controlled_shutdown:
         raise WireError(
-            errors.DUPLICATE_BROKER_REGISTRATION, f"Another broker with id {request.broker_id} has a live session"
+            errors.DUPLICATE_BROKER_REGISTRATION,
+            f"Another broker with id {request.broker_id} has a live session with the controller",
         )
     registered = _registration(controller, request)
     records: list[Any] = [broker_record(registered)]

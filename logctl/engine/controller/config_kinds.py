@@ -57,7 +57,7 @@ def _check_broker(controller: Controller, name: str) -> None:
     if not name:
         return
     if not name.isdecimal():
-        raise WireError(errors.INVALID_REQUEST, f"A broker must be named by its id, not by '{name}'")
+        raise WireError(errors.INVALID_REQUEST, f"A config change must name a broker by its id, not by '{name}'")
     if int(name) not in controller.image.brokers and int(name) not in controller.image.controllers:
         raise WireError(errors.INVALID_REQUEST, f"Broker {name} is not registered")
 

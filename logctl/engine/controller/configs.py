@@ -152,7 +152,7 @@ def _changed(list_default: ListDefault, now: Mapping[str, str], part: Any) -> di
 
 def _check_named_once(part: Any) -> None:
     if any(count > 1 for count in Counter(config.name for config in part.configs).values()):
-        raise WireError(errors.INVALID_REQUEST, "A config is named more than once for one resource")
+        raise WireError(errors.INVALID_REQUEST, "A config change names the same config more than once")
 
 
 def _change(list_default: ListDefault, after: dict[str, str], config: Any) -> None:

@@ -104,5 +104,6 @@ def _check_downgrade(update: FeatureUpdateKey) -> None:
 
 def _refused(update: FeatureUpdateKey, why: str) -> WireError:
     return WireError(
-        errors.INVALID_UPDATE_VERSION, f"{update.feature} cannot be set to level {update.max_version_level}: {why}"
+        errors.INVALID_UPDATE_VERSION,
+        f"Feature {update.feature} cannot be set to level {update.max_version_level}: {why}",
     )

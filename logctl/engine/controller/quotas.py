@@ -116,7 +116,7 @@ def _limits_of(entity: QuotaEntity) -> Mapping[str, int | None]:
         if kind not in (USER, CLIENT_ID, IP):
             raise WireError(errors.INVALID_REQUEST, f"Unknown quota entity type {kind!r}; use user, client-id or ip")
         if kinds.count(kind) > 1:
-            raise WireError(errors.INVALID_REQUEST, f"The quota entity names the type {kind} more than once")
+            raise WireError(errors.INVALID_REQUEST, f"The quota entity names the type {kind!r} more than once")
         if name == "":
             raise WireError(errors.INVALID_REQUEST, f"The quota entity of type {kind} has an empty name")
     if IP not in kinds:
@@ -140,11 +140,11 @@ def _check_limit(allowed: Mapping[str, int | None], key: str, value: float) -> N
         entity = "an IP address" if allowed is _ADDRESS_LIMITS else "a user or client id"
         raise WireError(errors.INVALID_REQUEST, f"{key!r} is not a quota of {entity}; use {', '.join(allowed)}")
     if not value > 0 or math.isinf(value):
-        raise WireError(errors.INVALID_REQUEST, f"{key} must be a number greater than 0")
+        raise WireError(errors.INVALID_REQUEST, f"The quota {key} must be a number greater than 0")
     largest = allowed[key]
     if largest is None:
         return
     if value > largest:
-        raise WireError(errors.INVALID_REQUEST, f"{key} must be at most {largest}")
+        raise WireError(errors.INVALID_REQUEST, f"The quota {key} must be at most {largest}")
     if abs(int(value + _ROUNDING) - value) > _ROUNDING:
-        raise WireError(errors.INVALID_REQUEST, f"{key} must be a whole number")
+        raise WireError(errors.INVALID_REQUEST, f"The quota {key} must be a whole number")

@@ -61,7 +61,7 @@ def _alter_topic(
         number = one.partition_index
         try:
             if number in seen:
-                raise WireError(errors.INVALID_REQUEST, f"Partition {number} is named more than once in the request")
+                raise WireError(errors.INVALID_REQUEST, f"The reassignment names partition {number} more than once")
             seen.add(number)
             record = _alter(terms, asked.name, topic, number, one.replicas, request.allow_replication_factor_change)
             records += [] if record is None else [record]
@@ -94,7 +94,7 @@ def _check(terms: ElectionRules, partition: PartitionRegistration, wanted: list[
     if not may_resize and len(wanted) != size:
         raise WireError(
             errors.INVALID_REPLICATION_FACTOR,
-            f"The request does not allow changing the replication factor from {size} to {len(wanted)}",
+            f"The reassignment request does not allow changing the replication factor from {size} to {len(wanted)}",
         )
 
 

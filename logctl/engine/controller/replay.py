@@ -62,7 +62,7 @@ class Draft:
         """Take one record in. Raises InconsistentRecord."""
         rule = _RULES.get(record.api_key)
         if rule is None:
-            raise InconsistentRecord(f"record type {record.api_key} is not supported by this logctl version")
+            raise InconsistentRecord(f"metadata record type {record.api_key} is not supported by this logctl version")
         rule(self, record)
 
     def image(self) -> Image:
@@ -182,7 +182,7 @@ def _partition_change(draft: Draft, record: Any) -> None:
     before = partitions.get(record.partition_id)
     if before is None:
         raise InconsistentRecord(
-            f"a record changes partition {record.partition_id}, which does not exist in the topic with id "
+            f"a metadata record changes partition {record.partition_id}, which does not exist in the topic with id "
             f"{record.topic_id.hex()}"
         )
     partitions[record.partition_id] = changed(before, record, draft.shared)
@@ -217,7 +217,9 @@ def _clear_elr(draft: Draft, record: Any) -> None:
     names = [record.topic_name] if record.topic_name else list(topics)
     for name in names:
         if name not in topics:
-            raise InconsistentRecord(f"a record clears the eligible replicas of topic {name}, which does not exist")
+            raise InconsistentRecord(
+                f"a metadata record clears the eligible leader replicas of topic {name}, which does not exist"
+            )
         partitions = draft.partitions(topics[name].topic_id)
         for number, partition in list(partitions.items()):
             if partition.elr or partition.last_known_elr:

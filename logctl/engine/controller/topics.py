@@ -165,12 +165,14 @@ def _manual_replicas(controller: Controller, topic: CreatableTopic) -> list[tupl
     for assignment in topic.assignments:
         number = assignment.partition_index
         if number in chosen:
-            raise WireError(errors.INVALID_REPLICA_ASSIGNMENT, f"Partition {number} is assigned more than once")
+            message = f"The replica assignment names partition {number} more than once"
+            raise WireError(errors.INVALID_REPLICA_ASSIGNMENT, message)
         check_assignment(controller.image, assignment.broker_ids, factor)
         factor = len(assignment.broker_ids)
         chosen[number] = tuple(assignment.broker_ids)
     if sorted(chosen) != list(range(len(chosen))):
-        raise WireError(errors.INVALID_REPLICA_ASSIGNMENT, "Assigned partitions must be numbered from 0 without a gap")
+        message = "The partitions in a replica assignment must be numbered from 0 without a gap"
+        raise WireError(errors.INVALID_REPLICA_ASSIGNMENT, message)
     return [chosen[number] for number in range(len(chosen))]
 
 

@@ -145,7 +145,7 @@ def check(settings: Settings, address: ListenerAddress, place: str) -> None:
     """Raises UsageError when a listener lacks what its protocol needs. Files are not read here."""
     if address.protocol not in PROTOCOLS:
         hint = f"use one of {', '.join(PROTOCOLS)}, for example listener.security.protocol.map={address.name}:SASL_SSL"
-        raise UsageError(f"{place}: listener {address.name} has the unknown protocol {address.protocol}", hint)
+        raise UsageError(f"{place}: listener {address.name} has the unknown security protocol {address.protocol}", hint)
     own = ListenerSettings(settings, address)
     if own.has_sasl:
         _check_sasl(own, place)
@@ -160,7 +160,8 @@ def _check_sasl(own: ListenerSettings, place: str) -> None:
     if not own.mechanisms:
         asked = ", ".join(own.items("sasl.enabled.mechanisms")) or "none"
         raise UsageError(
-            f"{place}: listener {own.name} requires a login, but this node supports none of its mechanisms ({asked})",
+            f"{place}: listener {own.name} requires a login, but this node supports none of the listener's SASL "
+            f"mechanisms (enabled: {asked})",
             f"enable one of {', '.join(SERVED)}, for example sasl.enabled.mechanisms=SCRAM-SHA-512",
         )
     if own.mechanisms == ("PLAIN",) and not own.plain_users():

@@ -106,7 +106,7 @@ def _check_header_from_client(header: BatchHeader) -> None:
             f"A batch of producer {header.producer_id} has the invalid sequence number {header.base_sequence}"
         )
     if header.compression >= len(compression.NAMES):
-        raise InvalidRecord(f"Unknown compression type {header.compression}")
+        raise InvalidRecord(f"A record batch has the unknown compression type {header.compression}")
 
 
 def _check_keys(summary: RecordSummary) -> None:
@@ -125,7 +125,7 @@ def _check_timestamps(batch: memoryview, summary: RecordSummary, config: LogConf
     if earliest <= summary.min_timestamp and summary.max_timestamp <= latest:
         return
     refused = [
-        (index, f"The timestamp {record.timestamp} is not between {earliest} and {latest}, the topic's allowed range")
+        (index, f"Record timestamp {record.timestamp} is outside the topic's allowed range, {earliest} to {latest}")
         for index, record in enumerate(records.iter_records(batch))
         if record.timestamp != records.NO_TIMESTAMP and not earliest <= record.timestamp <= latest
     ]

@@ -32,7 +32,9 @@ def of_server(server: Server, listeners: Iterable[str], idle_ratio: float) -> li
         Family("kafka_network_socketserver_networkprocessoravgidle_percent", "gauge", idle).add(idle_ratio),
         Family("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", "gauge", idle).add(idle_ratio),
         counter("connections_accepted", "Accepted connections.", totals.connections_accepted),
-        counter("connections_refused", "Connections refused by a limit or a quota.", totals.connections_refused),
+        counter(
+            "connections_refused", "Connections refused by a connection limit or quota.", totals.connections_refused
+        ),
         counter(
             "connections_cut",
             "Connections that the node closed because a request was invalid, failed or did not arrive in time.",

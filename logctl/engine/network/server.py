@@ -430,7 +430,7 @@ class Server:
         try:
             self.broker.tick(self.now_ms)
         except Exception:
-            self.report_exception("A periodic task failed")
+            self.report_exception("A periodic broker task failed")
 
     # Flushing.
 

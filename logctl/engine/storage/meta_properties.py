@@ -200,7 +200,7 @@ def _refuse_strange_files(disk: Disk, path: str) -> None:
     strange += [f"{DIRECTORY}/{name}" for name in _listing(disk, f"{path}/{DIRECTORY}") if name not in first]
     if strange:
         raise UsageError(
-            f"{path} has no {META_PROPERTIES} but is not empty: it holds {strange[0]}"
+            f"{path} has no {META_PROPERTIES} but is not empty: it holds {strange[0]!r}"
             + (f" and {len(strange) - 1} more" if len(strange) > 1 else ""),
             "Use an empty log directory. If the directory belongs to a node, restore its meta.properties",
         )

@@ -105,8 +105,8 @@ class _Parser:
     def _union(self, node: list[Any], namespace: str, path: str) -> AvroType:
         branches = tuple([self.parse(branch, namespace, path) for branch in node])
         if any(branch.kind == "union" for branch in branches):
-            raise _invalid(path, "a union cannot have a union as a branch")
-        _check_unique((branch.name or f"of type {branch.kind}" for branch in branches), "branch", path)
+            raise _invalid(path, "an Avro union cannot have a union as a branch")
+        _check_unique((branch.name or f"of type {branch.kind}" for branch in branches), "union branch", path)
         return AvroType("union", members=branches)
 
     def _definition(self, kind: str, node: dict[str, Any], namespace: str, path: str) -> AvroType:
@@ -116,9 +116,9 @@ class _Parser:
         named = AvroType("record" if kind == "error" else kind, name, is_error=kind == "error")
         _check_name(named.short_name, path)
         if len(name) > MAX_NAME_LENGTH:
-            raise _invalid(path, f"the name {quoted(name)} is longer than {MAX_NAME_LENGTH} characters")
+            raise _invalid(path, f"the Avro type name {quoted(name)} is longer than {MAX_NAME_LENGTH} characters")
         if name in PRIMITIVES or name in self.defined or name in self.referenced:
-            raise _invalid(path, f"the type {quoted(name)} is already defined")
+            raise _invalid(path, f"the Avro type {quoted(name)} is already defined")
         self.defined[name] = named
         path = path or named.short_name
         named.aliases = tuple(dict.fromkeys(_full_name(alias, named.namespace) for alias in _aliases(node, path)))
@@ -130,7 +130,7 @@ class _Parser:
             named.size = _size(node, path)
         else:
             named.fields = [self._field(item, named.namespace, path) for item in _attribute(node, "fields", list, path)]
-            _check_unique((field.name for field in named.fields), "field", path)
+            _check_unique((field.name for field in named.fields), "field named", path)
         return named
 
     def _field(self, node: Any, namespace: str, path: str) -> AvroField:
@@ -153,7 +153,7 @@ def _read_symbols(enum: AvroType, node: dict[str, Any], path: str) -> None:
     enum.symbols = tuple(_attribute(node, "symbols", list, path))
     for symbol in enum.symbols:
         _check_name(symbol, path)
-    _check_unique(enum.symbols, "symbol", path)
+    _check_unique(enum.symbols, "enum symbol", path)
     enum.default_symbol = node.get("default")
     if enum.default_symbol is not None and enum.default_symbol not in enum.symbols:
         raise _invalid(path, f"the default {quoted(enum.default_symbol)} is not a symbol of the enum")
@@ -168,18 +168,17 @@ def _size(node: dict[str, Any], path: str) -> int:
 
 def _attribute(node: dict[str, Any], key: str, expected: type, path: str) -> Any:
     if key not in node:
-        raise _invalid(path, f'the attribute "{key}" is missing in {quoted(node)}')
+        raise _invalid(path, f'the Avro attribute "{key}" is missing in {quoted(node)}')
     if not isinstance(node[key], expected):
-        raise _invalid(
-            path, f'"{key}" must be {"a string" if expected is str else "an array"}, not {quoted(node[key])}'
-        )
+        wanted = "a string" if expected is str else "an array"
+        raise _invalid(path, f'the Avro attribute "{key}" must be {wanted}, not {quoted(node[key])}')
     return node[key]
 
 
 def _aliases(node: dict[str, Any], path: str) -> tuple[str, ...]:
     aliases = node.get("aliases", [])
     if not isinstance(aliases, list) or not all(isinstance(alias, str) for alias in aliases):
-        raise _invalid(path, f'"aliases" must be an array of strings, not {quoted(aliases)}')
+        raise _invalid(path, f'the Avro attribute "aliases" must be an array of strings, not {quoted(aliases)}')
     return tuple(dict.fromkeys(aliases))
 
 
@@ -207,7 +206,7 @@ def _check_name(name: Any, path: str) -> None:
 def _check_unique(names: Iterable[str], noun: str, path: str) -> None:
     for name, count in Counter(names).items():
         if count > 1:
-            raise _invalid(path, f"the {noun} {shortened(name)} occurs {count} times")
+            raise _invalid(path, f"the Avro {noun} {shortened(name)} occurs {count} times")
 
 
 def _invalid(path: str, problem: str) -> InvalidSchema:

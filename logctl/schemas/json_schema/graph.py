@@ -214,7 +214,8 @@ def patterns_of(node: Subschema) -> list[str]:
 def _check_patterns(node: Subschema) -> None:
     for pattern in patterns_of(node):
         if problem := syntax_problem(pattern):
-            raise invalid_at(node.pointer, f"the pattern {quoted(pattern)} is invalid: {shortened(problem)}")
+            message = f"the JSON schema pattern {quoted(pattern)} is invalid: {shortened(problem)}"
+            raise invalid_at(node.pointer, message)
 
 
 def _check_no_loop(nodes: list[Subschema]) -> None:

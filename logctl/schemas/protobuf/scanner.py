@@ -35,8 +35,8 @@ _TOKEN = re.compile(
 _ESCAPED = re.compile(rb"\\(?:([0-7]{1,3})|[xX]([0-9a-fA-F]{1,2})|(.))")
 _RANGE = re.compile(r"(- )?(0[xX][0-9a-fA-F]+|\d+)(?: to (- )?(0[xX][0-9a-fA-F]+|\d+|max))?")
 _UNEXPECTED = {
-    '"': "a string is not closed or has an invalid escape",
-    "'": "a string is not closed or has an invalid escape",
+    '"': "a Protobuf string is not closed or has an invalid escape",
+    "'": "a Protobuf string is not closed or has an invalid escape",
     "/": "a Protobuf comment is not closed",
 }
 
@@ -104,7 +104,8 @@ class _Scanner:
             try:
                 _unquoted(literal).decode()
             except UnicodeDecodeError:
-                raise self.invalid("a string is not valid UTF-8; only a field's default may hold other bytes") from None
+                problem = "a Protobuf string is not valid UTF-8; only a field's default may hold other bytes"
+                raise self.invalid(problem) from None
 
     def _end_statement(self, end: str) -> None:
         words, self.statement = self.statement or [""], []
@@ -152,7 +153,7 @@ class _Scanner:
         numbers, _, options = " ".join(words[1:]).partition(" [")
         if options and numbers.count(" , ") >= MAX_RANGES_WITH_OPTIONS:
             problem = f"lists more than {MAX_RANGES_WITH_OPTIONS} ranges of field numbers"
-            raise self.invalid(f"the {words[0]} statement has options and {problem}")
+            raise self.invalid(f"the Protobuf `{words[0]}` statement has options and {problem}")
         for item in numbers.split(" , "):
             if found := _RANGE.match(item):
                 first = _number(found[1], found[2])

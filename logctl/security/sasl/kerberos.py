@@ -25,7 +25,7 @@ try:
     from gssapi.raw.misc import GSSError
 except ImportError:
     raise UsageError(
-        "Kerberos needs the package gssapi, which is not installed",
+        "Kerberos needs the Python package gssapi, which is not installed",
         f"run: {install_command('gssapi')} (the build needs the Kerberos headers; on Debian: libkrb5-dev)",
     ) from None
 

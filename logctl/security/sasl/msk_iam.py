@@ -23,7 +23,7 @@ try:
     from botocore.session import Session
 except ImportError:
     raise UsageError(
-        "AWS_MSK_IAM needs the package botocore, which is not installed",
+        "AWS_MSK_IAM needs the Python package botocore, which is not installed",
         f"run: {install_command('botocore')}",
     ) from None
 

@@ -143,11 +143,12 @@ def from_command(line: str) -> TokenSource:
                 [program, *arguments], stdin=subprocess.DEVNULL, timeout=_COMMAND_TIMEOUT_S
             )
         except OSError as error:
-            raise UsageError(f"the token command {program} cannot be run: {reason(error)}") from None
+            raise UsageError(f"the OAuth token command {program} cannot be run: {reason(error)}") from None
         except subprocess.CalledProcessError as error:
-            raise AccessDenied(f"the token command {program} ended with exit code {error.returncode}") from None
+            raise AccessDenied(f"the OAuth token command {program} ended with exit code {error.returncode}") from None
         except subprocess.TimeoutExpired:
-            raise AccessDenied(f"the token command {program} did not end within {_COMMAND_TIMEOUT_S} s") from None
+            message = f"the OAuth token command {program} did not end within {_COMMAND_TIMEOUT_S} s"
+            raise AccessDenied(message) from None
         return printed.decode(errors="replace")
 
     return run

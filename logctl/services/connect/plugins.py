@@ -108,7 +108,7 @@ def plugin_source(text: str, name: str | None = None, repository: str | None = N
         source = PluginSource(_VERSION_AND_ENDING.sub("", Path(text).name), str(Path(text).absolute()), digest)
     if not _NAME.fullmatch(name := source.name if name is None else name):
         hint = "give the plugin a --name of only letters, digits, dots, hyphens and underscores"
-        raise UsageError(f"{name!r} cannot be the name of a plugin", hint)
+        raise UsageError(f"{name!r} cannot be the name of a Connect plugin", hint)
     return source._replace(name=name)
 
 
@@ -176,7 +176,7 @@ def _changing(home: Path) -> Iterator[Path]:
                 for name in ("new", "download"):
                     shutil.rmtree(staging / name, ignore_errors=True)
     except OSError as error:
-        raise OperationFailed(f"cannot change the plugins in {home}: {error.strerror or error}") from None
+        raise OperationFailed(f"cannot change the Connect plugins in {home}: {error.strerror or error}") from None
 
 
 def _gather(source: PluginSource, files: Path, staging: Path, progress: Progress | None) -> None:

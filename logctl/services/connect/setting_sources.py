@@ -36,7 +36,7 @@ def _of_file(path: str, warn: Callable[[str], None], embedded: FindSecrets) -> d
 def _of_flag(pair: str, embedded: FindSecrets) -> tuple[str, str]:
     name, equals, value = map(str.strip, pair.partition("="))
     if not (name and equals):
-        raise UsageError("-c: a worker setting must have the form name=value")
+        raise UsageError("-c: a Connect worker setting must have the form name=value")
     if _holds_secret(name, value, embedded):
         source = (
             f"give the secret's source ({WAYS})" if is_secret_setting(name) else "use a config provider for the secret"

@@ -57,7 +57,7 @@ def with_listener(settings: Mapping[str, str], host: str | None, port: int | Non
         return {**settings, "listeners": str(RestListener(scheme, address, 8083 if port is None else port))}
     if host is not None or port is not None:
         raise UsageError(
-            "--host and --port cannot be combined with the worker setting 'listeners'",
+            "--host and --port cannot be combined with the Connect worker setting 'listeners'",
             "leave out --host and --port, or remove 'listeners' from the worker's settings",
         )
     return dict(settings)
@@ -84,7 +84,8 @@ def check_bootstrap(settings: Mapping[str, str], bootstrap: str) -> None:
     named = settings.get("bootstrap.servers", bootstrap)
     if {address.strip() for address in named.split(",")} != set(bootstrap.split(",")):
         raise UsageError(
-            f"the worker setting bootstrap.servers={named} differs from the cluster of this command, {bootstrap}",
+            f"the Connect worker setting bootstrap.servers={named} differs from the cluster of this command, "
+            f"{bootstrap}",
             "remove bootstrap.servers from the Connect worker's settings, or give its addresses with -b",
         )
 

@@ -39,7 +39,9 @@ class TopicWatch:
         }
         if not (faults := uncompacted | lost):
             return None
-        texts = (f"the {role} topic {name} {faults[name]}" for name, role in self._roles.items() if name in faults)
+        texts = (
+            f"Connect's {role} topic {name} {faults[name]}" for name, role in self._roles.items() if name in faults
+        )
         return Problem("; ".join(texts), self._advice(sorted(uncompacted), is_lost=bool(lost)))
 
     def _loss(self, topic: Any) -> str | None:

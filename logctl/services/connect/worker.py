@@ -109,10 +109,9 @@ def run_worker(service: Service, setup: WorkerSetup) -> None:
         setup = setup._replace(settings={**setup.settings, "listeners": ",".join(map(str, jvm.listeners))})
         pause_s = 1.0 if time.monotonic() - begun_s > _STABLE_S else min(_MAX_PAUSE_S, pause_s * 2)
         service.not_ready()
-        service.report_problem(
-            Problem(f"the worker's JVM ended: {cause}", "logctl restarts the Connect worker's JVM automatically")
-        )
-        service.log("restart", f"The worker's JVM ended ({cause}); restarting it in {pause_s:g} s")
+        advice = "logctl restarts the Connect worker's JVM automatically"
+        service.report_problem(Problem(f"the Connect worker's JVM ended: {cause}", advice))
+        service.log("restart", f"The Connect worker's JVM ended ({cause}); restarting it in {pause_s:g} s")
         service.stopping.wait(pause_s)
 
 

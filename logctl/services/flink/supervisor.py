@@ -92,7 +92,7 @@ def parse_flink_settings(pairs: Sequence[str]) -> dict[str, str]:
             )
         if name == "taskmanager.numberOfTaskSlots":
             hint = "set the number of Flink task slots with --slots"
-            raise UsageError(f"the option -c does not accept the setting {name}", hint)
+            raise UsageError(f"the option -c does not accept the Flink setting {name}", hint)
         settings[name] = value
     return settings
 

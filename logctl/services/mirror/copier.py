@@ -138,7 +138,7 @@ class Copier:
         """Read, write and commit as far as that is due. Raises CopierLost, and another LogctlError if the target
         refuses the transactional id or the state topics."""
         if not self._is_started:
-            raise CopierLost("the mirror's transactional producer is not initialized on the target")
+            raise CopierLost("the mirror's transactional producer is not initialized on the target cluster")
         with self._halting():
             self._take_results()
             if self._commit_wait_s() <= 0 and not self._end_transaction():

@@ -29,9 +29,9 @@ def records_expired(partition: TopicPartition, position: CopyPosition, first_off
 def tombstones_expired(partition: TopicPartition, position: CopyPosition, retention_ms: int) -> PartitionStop:
     return PartitionStop(
         StopCause.TOMBSTONES_EXPIRED,
-        f"the source has compacted {_named(partition)} beyond offset {position.source_offset}, and the mirror may have "
-        f"been behind for longer than delete.retention.ms ({retention_ms}): the target may keep keys that the source "
-        "has deleted",
+        f"the source cluster has compacted {_named(partition)} beyond offset {position.source_offset}, and the mirror "
+        f"may have been behind for longer than delete.retention.ms ({retention_ms}): the target cluster may keep "
+        "record keys that the source has deleted",
         f"{_resume(partition)} to continue copying, and `logctl mirror verify` to find keys that the source cluster "
         "has deleted but the target cluster still has",
         position._replace(caught_up_ms=TOMBSTONES_GIVEN_UP),
@@ -59,7 +59,7 @@ def truncated(partition: TopicPartition, position: CopyPosition, end_offset: int
         lost = f"records that the mirror had read; the logs diverge at or before offset {end_offset}"
     return PartitionStop(
         StopCause.SOURCE_TRUNCATED,
-        f"{_named(partition)} was truncated on the source and has lost {lost}",
+        f"{_named(partition)} was truncated on the source cluster and has lost {lost}",
         f"{_resume(partition)} to continue copying at source offset {end_offset}; the target cluster keeps the "
         "records that the source cluster lost",
         _diverged(position, end_offset, is_exact=is_exact),
@@ -70,8 +70,8 @@ def replaced(partition: TopicPartition, position: CopyPosition, offset: int) -> 
     """The last batch read is now another batch, which begins at `offset`."""
     return PartitionStop(
         StopCause.SOURCE_TRUNCATED,
-        f"{_named(partition)} on the source no longer has the records that the mirror read, for example after a "
-        f"restore from a backup; the logs diverge at or before offset {offset}",
+        f"{_named(partition)} on the source cluster no longer has the records that the mirror read, for example "
+        f"after a restore from a backup; the logs diverge at or before offset {offset}",
         f"{_resume(partition)} to continue copying at source offset {offset}, skipping any new records that "
         "replaced the old ones below that offset; for a complete copy, delete the target topic first",
         _diverged(position, offset, is_exact=False),

@@ -72,7 +72,7 @@ def refuse_other_cluster(context: str, expected_id: str | None, cluster_id: str 
     if expected_id not in (None, cluster_id):
         raise Declined(
             f"context {context} expects cluster {expected_id}, but is connected to cluster {cluster_id}",
-            "check the context's bootstrap address",
+            "check the bootstrap address of the logctl context",
         )
 
 

@@ -98,7 +98,7 @@ def restamped(part: CopiedPartition) -> PartitionStop:
 def not_authorized(part: CopiedPartition, operation: str) -> PartitionStop:
     return PartitionStop(
         StopCause.NOT_AUTHORIZED,
-        f"the target cluster denies {operation} on topic {part.partition[0]}",
+        f"the target cluster denies the mirror the {operation} permission on topic {part.partition[0]}",
         f"grant the mirror's user READ and WRITE on the target topic; {_GOES_ON}",
     )
 

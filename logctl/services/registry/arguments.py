@@ -155,7 +155,7 @@ async def config_of(request: web.Request) -> dict[str, Any]:
 async def mode_of(request: web.Request) -> str:
     mode = (await _body(request, ("mode",))).get("mode")
     if not isinstance(mode, str) or mode.upper() not in MODES:
-        raise RegistryError(Code.INVALID_MODE, f"Invalid mode. Valid values: {', '.join(MODES)}")
+        raise RegistryError(Code.INVALID_MODE, f"Invalid schema registry mode. Valid values: {', '.join(MODES)}")
     return mode.upper()
 
 

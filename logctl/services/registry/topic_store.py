@@ -190,7 +190,8 @@ class TopicStore:
                     self._on_loop(self._accept_inspection, RecordsLost(error.message))
                     return
                 self._on_loop(self._accept_read_error, error)
-                self._log_once("reader", "waiting", f"Cannot read topic {self.settings.topic}: {error.message}")
+                message = f"The schema registry cannot read topic {self.settings.topic}: {error.message}"
+                self._log_once("reader", "waiting", message)
             self._lifetime.pause(_RETRY_S)
 
     def _load(self, cluster: Cluster) -> None:
@@ -418,7 +419,8 @@ class TopicStore:
             self._accept_inspection(error)
         self.write_error = error
         self._notify()
-        message = f"Cannot write to topic {self.settings.topic}: {with_hint(self._explained(error))}"
+        cause = with_hint(self._explained(error))
+        message = f"The schema registry cannot write to topic {self.settings.topic}: {cause}"
         self._log_once("writer", "warning", message)
         if isinstance(error, CommitUnknown):
             return RegistryError(Code.TIMEOUT, message)

@@ -48,7 +48,7 @@ def input_partitions(cluster: Cluster, query: QueryDefinition, deadline: Deadlin
         _check_exists(topic, query, "input")
         expected = query.topic_ids.get(topic.name)
         if expected is not None and any(topic.topic_id) and uuid_text(topic.topic_id) != expected:
-            raise QueryFailed(f"the input topic {topic.name} was deleted and created again")
+            raise QueryFailed(f"the query's input topic {topic.name} was deleted and created again")
         partitions += [(topic.name, number) for number in range(len(topic.partitions))]
     return sorted(partitions)
 
@@ -57,7 +57,7 @@ def _check_exists(topic: Any, query: QueryDefinition, role: str) -> None:
     """A broker's metadata may lag, so a missing topic is no final failure."""
     if topic.error_code == errors.UNKNOWN_TOPIC_OR_PARTITION:
         raise OperationFailed(
-            f"the {role} topic {topic.name} does not exist",
+            f"the query's {role} topic {topic.name} does not exist",
             f"run `logctl query terminate {query.id}`, or create {role} topic {topic.name} and then restart the query",
         )
     if topic.error_code:
@@ -123,7 +123,8 @@ class QueryCommitter:
         sink_id, partitions_count = self._describe_sink()
         if sink_id != checkpoint.sink_id and checkpoint.sink_id != uuid_text(bytes(16)):
             raise QueryFailed(
-                f"the result topic {self._query.sink.topic} was deleted and created again, and lacks earlier results"
+                f"the query's result topic {self._query.sink.topic} was deleted and created again, and lacks earlier "
+                "results"
             )
         return partitions_count
 

@@ -81,12 +81,12 @@ def _cluster_problem(error: LogctlError, query: QueryDefinition) -> QueryProblem
         return QueryProblem(f"the SQL service's Kafka login needs {rights[error.kafka_name]}: {message}", GRANT_ADVICE)
     if error.kafka_name in ("MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"):
         return QueryProblem(
-            f"a result record is larger than topic {sink} accepts",
+            f"a result record of the query is larger than topic {sink} accepts",
             f"raise the limit with `logctl topic alter {sink} --config max.message.bytes=BYTES`; no result is lost",
         )
     if error.kafka_name == "INVALID_TIMESTAMP":
         return QueryProblem(
-            f"topic {sink} refuses a result whose ROWTIME differs from the broker's clock by more than "
+            f"topic {sink} refuses a query result whose ROWTIME differs from the broker's clock by more than "
             f"message.timestamp.after.max.ms or message.timestamp.before.max.ms allows: {message}",
             f"if the refused result's ROWTIME is wrong, {skip_advice(query.id)}. "
             "If it is right, raise the topic's timestamp limit: "

@@ -61,7 +61,8 @@ def claimed_folder(state_dir: Path, cluster_id: str) -> Iterator[Path]:
             write_private(folder / "instance", f"{socket.gethostname()[:64]}-{os.urandom(4).hex()}")
     except OSError as error:
         hint = "name a writable folder with --state-dir"
-        raise OperationFailed(f"cannot write to the state folder {state_dir}: {error.strerror}", hint) from None
+        message = f"cannot write to the SQL service's state folder {state_dir}: {error.strerror}"
+        raise OperationFailed(message, hint) from None
     assert lock is not None
     try:
         yield folder

@@ -44,9 +44,9 @@ class TopicReading(NamedTuple):
 def check_formats(relation: SqlRelation) -> None:
     """Raises UsageError."""
     if relation.value_format != "JSON":
-        raise unsupported(f"the value format {relation.value_format} of {relation.name}")
+        raise unsupported(f"the value format {relation.value_format} of the {relation.kind.lower()} {relation.name}")
     if relation.key_columns and relation.key_format not in ("KAFKA", "JSON"):
-        raise unsupported(f"the key format {relation.key_format} of {relation.name}")
+        raise unsupported(f"the key format {relation.key_format} of the {relation.kind.lower()} {relation.name}")
     for column in relation.columns:
         if column.name.lower().startswith(OWN_PREFIX):
             raise unsupported(f"the column name {column.name}", f"use a column name without the prefix {OWN_PREFIX}")
@@ -69,7 +69,7 @@ class FlinkSource:
         """Raises UsageError, as do all methods."""
         check_formats(relation)
         if relation.window_size_ms is not None:
-            raise unsupported(f"reading {relation.name}, which has windowed keys,")
+            raise unsupported(f"reading the {relation.kind.lower()} {relation.name}, which has windowed keys,")
         self.name = name
         self.relation = relation
         self._reading = reading

@@ -66,7 +66,8 @@ class RowEncoder:
             return tuple(None if document is None else encode(document) for document in payloads)
         except ValueError as error:
             raise OperationFailed(
-                f"the {part} of a row of {self._relation.name} cannot be written as {data_format}: {error}",
+                f"the record {part} for a row of the {self._relation.kind.lower()} {self._relation.name} "
+                f"cannot be written as {data_format}: {error}",
                 f"filter out the rows that {data_format} cannot encode, or set {part.upper()}_FORMAT to 'JSON'",
             ) from None
 

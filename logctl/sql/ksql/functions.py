@@ -38,7 +38,7 @@ def call_function(
         raise refusal(node, message, "Use ROWTIME for the time of a record, or write a constant.")
     if name in _UNSUPPORTED_AGGREGATES:
         hint = f"In a continuous query, the supported aggregates are {', '.join(AGGREGATES)}. {QUESTION_HINT}"
-        raise refusal(node, f"The aggregate {name} is not supported.", hint)
+        raise refusal(node, f"The aggregate function {name} is not supported.", hint)
     if name in ("EXPLODE", "CUBE_EXPLODE"):
         hint = "To turn an array into rows, use unnest() in a SELECT without EMIT."
         raise refusal(node, f"The table function {name} is not supported.", hint)
@@ -55,7 +55,7 @@ def call_function(
     given = ", ".join(ksql_type_name(argument.type) for argument in arguments)
     forms = " or ".join(f"{name}({', '.join(form.parameters.split())})" for form in FUNCTIONS[name])
     note = " LITERAL stands for a constant string in single quotes." if "LITERAL" in forms else ""
-    message = f"{name} does not take the argument types ({given})."
+    message = f"The function {name} does not take the argument types ({given})."
     raise refusal(node, message, f"Write {forms.replace('SAME', 'ANY')}.{note}")
 
 

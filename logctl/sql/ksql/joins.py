@@ -68,7 +68,8 @@ def _check_inputs(clause: JoinClause, left: NamedInput, right: NamedInput) -> No
         raise refusal(position, f"A join of the topic {left.relation.topic} with itself is not supported.", hint)
     for each in (left, right):
         if each.relation.window_size_ms is not None:
-            raise refusal(position, f"A join with {each.relation.name}, which has windowed keys, is not supported.")
+            subject = f"the {each.relation.kind.lower()} {each.relation.name}"
+            raise refusal(position, f"A join with {subject}, which has windowed keys, is not supported.")
     if is_table and clause.kind == "FULL":
         raise refusal(
             position,

@@ -139,7 +139,7 @@ class _StatementParser(SelectParser):
     def _relation_name(self) -> str:
         name = self.expect_name("the name of a stream or table")
         if self.word() in ("-", "."):
-            self.fail(f"A name that contains '{self.word()}' needs backticks.")
+            self.fail(f"A stream or table name that contains '{self.word()}' needs backticks.")
         return name
 
     def _create(self) -> SqlStatement:

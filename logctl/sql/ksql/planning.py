@@ -102,7 +102,7 @@ def _check_clauses(select: SelectClauses, source: SqlRelation) -> None:
         raise refusal(select.partition_by[0], message, "To change a table's key, use GROUP BY.")
     if source.window_size_ms is not None and (keys := select.group_by or select.partition_by):
         clause = "GROUP BY" if select.group_by else "PARTITION BY"
-        message = f"{clause} over {source.name}, which has windowed keys, is not supported."
+        message = f"{clause} over the {source.kind.lower()} {source.name}, which has windowed keys, is not supported."
         raise refusal(
             keys[0], message, "Query the stream that the windowed results come from, or use a SELECT without EMIT."
         )

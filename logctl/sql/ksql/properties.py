@@ -40,7 +40,8 @@ def take_properties(cursor: TokenCursor) -> WithProperties:
     if cursor.take("WITH"):
         cursor.enclosed(lambda: _read_property(cursor, given))
     if "FORMAT" in given and given.keys() & {"KEY_FORMAT", "VALUE_FORMAT"}:
-        raise refusal(given["FORMAT"].position, "FORMAT sets both formats: leave out KEY_FORMAT and VALUE_FORMAT.")
+        message = "The property FORMAT sets both the key and the value format: leave out KEY_FORMAT and VALUE_FORMAT."
+        raise refusal(given["FORMAT"].position, message)
     if "TIMESTAMP_FORMAT" in given and "TIMESTAMP" not in given:
         message = "TIMESTAMP_FORMAT needs the property TIMESTAMP, which names the timestamp column."
         raise refusal(given["TIMESTAMP_FORMAT"].position, message)
@@ -97,7 +98,7 @@ def _count(given: dict[str, _Property], name: str) -> int | None:
         return None
     text, position = given[name]
     if not re.fullmatch("[0-9]{1,10}", text) or not 1 <= int(text) <= _MAX_COUNTS[name]:
-        raise refusal(position, f"{name} must be a number from 1 to {_MAX_COUNTS[name]}.")
+        raise refusal(position, f"The property {name} must be a number from 1 to {_MAX_COUNTS[name]}.")
     return int(text)
 
 

@@ -47,7 +47,7 @@ def declared_relation(statement: CreateRelation, schemas: SqlSchemas | None) -> 
         hint = "Declare the records' key as a column, such as ID STRING PRIMARY KEY."
         raise refusal(position, f"The table {statement.name} has no PRIMARY KEY.", hint)
     if properties.window_size_ms is not None and not keys:
-        raise refusal(position, "WINDOW_TYPE needs a key column.")
+        raise refusal(position, "The property WINDOW_TYPE needs a KEY or PRIMARY KEY column.")
     relation = _with_columns(statement, (*keys, *values))
     check_relation(relation, position)
     return relation
@@ -100,7 +100,7 @@ def check_relation(relation: SqlRelation, position: TextPosition) -> None:
 def check_key_type(type_: str, position: TextPosition) -> None:
     inner = types.inner_types(type_)
     if types.NULL_TYPE in inner or any(types.family(part) == "MAP" for part in inner):
-        raise refusal(position, f"A key cannot have the type {types.ksql_type_name(type_)}.")
+        raise refusal(position, f"A key column or join key cannot have the type {types.ksql_type_name(type_)}.")
 
 
 def _check_timestamp(relation: SqlRelation, name: str, position: TextPosition) -> None:

@@ -143,7 +143,8 @@ class GroupScope:
         if name == "COUNT" and (not arguments or isinstance(arguments[0], exp.Star)):
             call = AggregateCall(name, None, "BIGINT")
         elif len(arguments) != 1:
-            raise refusal(node, f"{name} with {len(arguments)} arguments is not supported.", "Give one argument.")
+            message = f"The aggregate function {name} is not supported with {len(arguments)} arguments."
+            raise refusal(node, message, "Give one argument.")
         else:
             argument = compile_expression(arguments[0], self._rows)
             call = AggregateCall(name, argument, _aggregate_type(node, argument.type))
@@ -166,7 +167,7 @@ def _aggregate_type(node: exp.Expression, argument_type: str) -> str:
     elif name in ("MIN", "MAX"):
         fits = fits and not types.is_nested(argument_type)
     if not fits:
-        message = f"{name} does not take an argument of type {types.ksql_type_name(argument_type)}."
+        message = f"The function {name} does not take an argument of type {types.ksql_type_name(argument_type)}."
         raise refusal(node, message, f"Use CAST to convert the argument of {name} to a supported type.")
     if name == "SUM" and types.family(argument_type) == "DECIMAL":
         return types.decimal_type(types.MAX_PRECISION, types.decimal_digits(argument_type)[1])

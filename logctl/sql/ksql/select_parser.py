@@ -87,7 +87,7 @@ class SelectParser(ExpressionParser):
             self.fail(f"The table function {name} is not supported in a continuous query.")
         if self.word() in ("-", "."):
             hint = "A continuous query reads streams and tables. Declare a stream over the topic with CREATE STREAM."
-            self.fail(f"A name that contains '{self.word()}' needs backticks.", hint)
+            self.fail(f"A stream or table name that contains '{self.word()}' needs backticks.", hint)
         is_clause = self.word() in (*_JOIN_WORDS, *_CLAUSE_WORDS, *_UNSUPPORTED_CLAUSES)
         alias = self.expect_name("an alias") if self.take("AS") or (self.is_at_name and not is_clause) else name
         if self.word() == ",":

@@ -40,12 +40,12 @@ def values_query(statement: InsertValues, relation: SqlRelation, now_ms: int) ->
     rows = []
     for row in statement.rows:
         if len(row) != len(names):
-            message = f"The row needs one value for each column ({', '.join(names)}), but has {len(row)}."
+            message = f"A row of VALUES needs one value for each column ({', '.join(names)}), but has {len(row)}."
             raise refusal(row[0], message)
         given = dict(zip(names, row, strict=True))
         for name in ("ROWTIME", *(key.name for key in relation.key_columns if relation.kind == "TABLE")):
             if isinstance(given.get(name), exp.Null):
-                raise refusal(given[name], f"{name} cannot be NULL.")
+                raise refusal(given[name], f"The column {name} cannot be NULL in an inserted row.")
         values = (_value(given[name], type_, name) if name in given else omitted[name] for name, type_ in known.items())
         rows.append(f"({', '.join(values)}, false)")
     return f"SELECT * FROM (VALUES {', '.join(rows)}) AS given({', '.join(map(quote_name, known))}, _is_tombstone)"
@@ -54,7 +54,8 @@ def values_query(statement: InsertValues, relation: SqlRelation, now_ms: int) ->
 def _check_names(names: list[str], known: dict[str, str], relation: SqlRelation) -> None:
     for name in names:
         if name not in known:
-            raise UsageError(f"There is no column {name} in {relation.name}.", name_hint(name, known, "columns"))
+            message = f"There is no column {name} in the {relation.kind.lower()} {relation.name}."
+            raise UsageError(message, name_hint(name, known, "columns"))
     if repeated := repeated_name(names):
         raise UsageError(f"The statement lists the column {repeated} twice.")
     for key in relation.key_columns:

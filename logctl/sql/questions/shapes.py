@@ -187,12 +187,13 @@ class FieldShape:
         """Why a field, or a field inside it, is text although it holds other values than strings."""
         if len(self.kinds) > 1:
             kinds = [f"{kind} (partition {place[0]}, offset {place[1]})" for kind, place in self.kinds.items()]
-            return [f"field {path} has {' and '.join(kinds)}, so its type is VARCHAR"]
+            return [f"record field {path} has {' and '.join(kinds)}, so its SQL type is VARCHAR"]
         if self.form == "VARCHAR" and "numbers" in self.kinds:
-            return [f"field {path} has numbers that need more than {DECIMAL_DIGITS} digits, so its type is VARCHAR"]
+            reason = f"has numbers that need more than {DECIMAL_DIGITS} digits"
+            return [f"record field {path} {reason}, so its SQL type is VARCHAR"]
         if self.form == "VARCHAR" and "strings" not in self.kinds:
             reason = "a STRUCT cannot represent its member names or nesting depth"
-            return [f"field {path} is read as JSON text: {reason}; use ->> to read a member"]
+            return [f"record field {path} is read as JSON text: {reason}; use ->> to read a member"]
         return [remark for suffix, child in self.children.items() for remark in child.remarks(path + suffix)]
 
 

@@ -17,4 +17,4 @@ def hint_of(error: LogctlError) -> str:
     if error.hint or refused is None:
         return error.hint
     resource = refused[1].lower().replace("_", " ")
-    return f"your user lacks a permission on the {resource}; `logctl acl explain` shows which ACL is needed"
+    return f"your Kafka user lacks a permission on the {resource}; `logctl acl explain` shows which ACL is needed"

@@ -226,7 +226,7 @@ class Job:
 
     def _interruption(self) -> Cancelled:
         if not isinstance(self.effect, MoveEffect):
-            return Cancelled("the job was interrupted; changes already sent to the cluster stay in effect")
+            return Cancelled("the dashboard job was interrupted; changes already sent to the cluster stay in effect")
         try:
             with self.cluster.connect(FrontEnd(), _STOP_TIMEOUT_S / 2) as session:
                 self.still_moving, sentence = moves_left(session, self.effect.moves.copied_bytes, self.progress.waiting)

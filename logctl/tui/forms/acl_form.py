@@ -31,10 +31,10 @@ _CONSUMER: Final = "acl preset consumer"
 _PRODUCER: Final = "acl preset producer"
 _ROLES: Final = {"allow": "allow", _CONSUMER: "consumer", _PRODUCER: "producer", "deny": "deny"}
 _ROLE_HELP: Final = {
-    "allow": "Allow the chosen operations on a resource.",
+    "allow": "Allow the chosen ACL operations on a resource.",
     _CONSUMER: "Consumer access: read and describe on the topics, and read on the consumer group.",
     _PRODUCER: "Producer access: write, describe and create on the topics.",
-    "deny": "Deny the chosen operations, even if other ACLs allow them.",
+    "deny": "Deny the chosen ACL operations, even if other ACLs allow them.",
 }
 _RESOURCES: Final = {"topic": "topic", "group": "group", "cluster": "cluster", "transactional_id": "transactional id"}
 

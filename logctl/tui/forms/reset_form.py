@@ -39,7 +39,7 @@ _TYPED: Final = {
         placeholder="-100",
     ),
 }
-_REMOVAL_HELP: Final = "Removes the members before the reset; consumers rejoin at the new offsets."
+_REMOVAL_HELP: Final = "Removes the group's members first; consumers rejoin at the reset offsets."
 
 
 class ResetForm(HandMadeForm):

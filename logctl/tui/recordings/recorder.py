@@ -68,7 +68,8 @@ class ReadingRecorder:
             self._record()
             self._write(self._compressor.flush(zlib.Z_FINISH))
         except OSError as error:
-            self.failure = OperationFailed(f"recording stopped because {self.path} cannot be written: {error.strerror}")
+            message = f"the dashboard recording stopped because {self.path} cannot be written: {error.strerror}"
+            self.failure = OperationFailed(message)
             self.on_failure(self.failure.message)
         finally:
             os.close(self._file)
@@ -104,4 +105,4 @@ def _create(path: Path) -> int:
             f"{path} already exists", "choose a new file name: a recording never overwrites a file"
         ) from None
     except OSError as error:
-        raise UsageError(f"the recording {path} cannot be created: {error.strerror}") from None
+        raise UsageError(f"the dashboard recording {path} cannot be created: {error.strerror}") from None

@@ -185,7 +185,7 @@ def load(path: Path) -> ClusterRecording:
     readings = {name: source for name, source in readings.items() if len(source)}
     damage = damage or texts.damage
     if not readings:
-        raise UsageError(f"the recording {path} contains no data", damage)
+        raise UsageError(f"the dashboard recording {path} contains no data", damage)
     if damage:
         damage = f"{damage}: no data after {time_text(int(last_s * 1000))}"
     return ClusterRecording(cluster, began_s, last_s, readings, damage)
@@ -264,6 +264,6 @@ class _Lines:
             self.damage = "the dashboard recording is damaged"
             return
         except OSError as error:
-            raise UsageError(f"the recording {self._path} cannot be read: {error.strerror}") from None
+            raise UsageError(f"the dashboard recording {self._path} cannot be read: {error.strerror}") from None
         if not decompressor.eof:
             self.damage = "the dashboard recording was cut off, or is still being written"

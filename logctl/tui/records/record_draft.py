@@ -182,7 +182,7 @@ def check_schema(source: DraftSource, record: Record, decoder: PayloadDecoder) -
     if not source.has_schema or before is None or after is None or after == before or _why_not(before, decoder):
         return
     if reason := _why_not(after, decoder):
-        raise UsageError(f"the edited value no longer fits its schema: {reason}")
+        raise UsageError(f"the edited record value no longer fits its schema: {reason}")
 
 
 def _why_not(data: bytes, decoder: PayloadDecoder) -> str:

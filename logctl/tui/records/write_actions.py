@@ -121,6 +121,6 @@ def _copy_target(text: str) -> RecordAddress:
     if target.offset is not None:
         raise UsageError(
             "an offset cannot be given for the target topic, because copied records are appended to its end",
-            "give the target as TOPIC or TOPIC:PARTITION",
+            "give the target topic as TOPIC or TOPIC:PARTITION",
         )
     return target

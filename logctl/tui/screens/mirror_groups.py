@@ -47,7 +47,7 @@ class MirrorGroupsView(MirrorPage):
         return bool(item["verdict"] != "in_sync")
 
     def notice(self) -> str:
-        return f"no group has committed offsets in the topics of mirror {self.argument}"
+        return f"no consumer group has committed offsets in the topics of mirror {self.argument}"
 
 
 VIEW = MirrorGroupsView

@@ -118,7 +118,7 @@ class ReadersView(ResourceView):
         return topic_pages(self.argument)
 
     def notice(self) -> str:
-        return f"no group that you may see reads topic {self.argument}"
+        return f"no consumer group that you may see reads topic {self.argument}"
 
     def command(self) -> str:
         groups = [item["name"] for item in self.items()]

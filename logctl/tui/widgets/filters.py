@@ -80,7 +80,7 @@ def _matching(pattern: str, columns: Sequence[TableColumn]) -> Keep:
     try:
         search = re.compile(pattern, re.IGNORECASE).search
     except re.error as error:
-        raise UsageError(f"{pattern!r} is not a regular expression: {error}") from None
+        raise UsageError(f"the filter {pattern!r} is not a regular expression: {error}") from None
     texts = [column.text for column in columns if not column.number]
     return lambda item: any(search(text(item)) is not None for text in texts)
 
@@ -114,5 +114,6 @@ def _number(text: str) -> float:
         return -duration_ms if text.startswith("-") else duration_ms
     found = _NUMBER.fullmatch(text)
     if found is None or found[2].lower() not in _FACTORS:
-        raise UsageError(f"{text!r} is not a number", "in the filter, write a number such as 1000, 10MiB or 5m")
+        hint = "in the filter, write a number such as 1000, 10MiB or 5m"
+        raise UsageError(f"the filter value {text!r} is not a number", hint)
     return float(found[1]) * _FACTORS[found[2].lower()]

@@ -193,8 +193,14 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         (("grant", "--topic", "t", "--operation", "read"), "no principal was named"),
         (("grant", "--principal", "User:a"), "no resource was named"),
         (("grant", "--principal", "a", "--topic", "t"), "'a' is not a valid principal"),
-        (("grant", "--principal", "User:a", "--topic", "t", "--operation", "reed"), "'reed' is not a valid operation"),
-        (("grant", "--principal", "User:a", "--group", "g", "--operation", "write"), "does not apply to a group"),
+        (
+            ("grant", "--principal", "User:a", "--topic", "t", "--operation", "reed"),
+            "'reed' is not a valid ACL operation",
+        ),
+        (
+            ("grant", "--principal", "User:a", "--group", "g", "--operation", "write"),
+            "does not apply to the resource type 'group'",
+        ),
         (("grant", "--principal", "User:a", "--topic", "t", "--pattern", "match"), "'literal' or 'prefixed'"),
         (
             ("grant", "--principal", "User:a", "--topic", "t"),
@@ -212,8 +218,8 @@ def test_acls_go_to_a_file_and_back(logctl: Logctl, fresh: Fresh, tmp_path: Path
         (("grant", "--principal", "User:a", "--host", "10.0.0.*", "--topic", "t"), "10.0.0.* is not an IP address"),
         (("revoke",), "neither a principal nor a resource was named"),
         (("revoke", "--principal", "User:a", "--deny-principal", "User:b"), "revoked in one command"),
-        (("list", "--pattern", "glob"), "'glob' is not a valid pattern type"),
-        (("list", "--permission", "maybe"), "'maybe' is not a valid permission"),
+        (("list", "--pattern", "glob"), "'glob' is not a valid ACL pattern type"),
+        (("list", "--permission", "maybe"), "'maybe' is not a valid ACL permission"),
         (("preset", "consumer", "--principal", "User:a", "--topic", "t"), "no group was named"),
         (("import", "/nowhere.yaml"), "/nowhere.yaml cannot be read"),
     ],

@@ -152,5 +152,5 @@ def test_capabilities_say_what_is_lacking_in_a_sentence_each(cluster: MatrixClus
     lacking = logctl("cluster", "capabilities", "--lacking", "-o", "json").json["capabilities"]
     assert all(one["offered"] == "no" and one["commands"] for one in lacking)
     for one in lacking:
-        assert one["sentence"].startswith(f"the cluster does not offer {one['name']} to "), json.dumps(one)
+        assert one["sentence"].startswith(f"the cluster does not offer the {one['name']} API to "), json.dumps(one)
         assert one["sentence"].endswith(f" (added in Apache Kafka {one['since']})")

@@ -208,7 +208,8 @@ def test_a_value_spelt_otherwise_is_the_same_value(logctl: Logctl, fresh: Fresh,
     logctl("topic", "create", name, *(part for one in given for part in ("--config", one)))
     assert "nothing to do" in logctl("config", "set", "--topic", name, *given).err
     logctl("config", "set", "--topic", name, "min.cleanable.dirty.ratio=0.20", "preallocate=True")
-    assert f"every step of plan {_newest(logctl)} is done" in logctl("audit", "resume", "last").err
+    all_done = f"every step of plan {_newest(logctl)} in the audit journal is done"
+    assert all_done in logctl("audit", "resume", "last").err
     logctl("audit", "undo", "last")
     assert "nothing to do" in logctl("config", "set", "--topic", name, *given).err
     file = tmp_path / "state.yaml"
@@ -217,6 +218,6 @@ def test_a_value_spelt_otherwise_is_the_same_value(logctl: Logctl, fresh: Fresh,
         "cleanup.policy: 'compact , delete', preallocate: False}}]\n"
     )
     assert (
-        "the cluster already matches the declared state"
+        "the cluster already matches the state files"
         in logctl("state", "plan", str(file), "--exit-code", "--delete").out
     )

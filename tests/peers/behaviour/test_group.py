@@ -349,7 +349,7 @@ def test_a_group_is_moved(logctl: Logctl, group: Group, words: tuple[str, ...], 
     done = logctl("group", "reset", group.name, "--topic", group.topic, *words, "-y")
     assert group.committed.look() == {0: new, 1: new}
     if words == ("--shift-by", "100"):
-        assert f"{group.topic}-0 ends at offset 10: resetting to 10, not the requested 105" in done.err
+        assert f"{group.topic}-0 ends at offset 10: resetting the group to 10, not the requested 105" in done.err
 
 
 @ONE_NODE
@@ -479,8 +479,8 @@ def test_a_group_that_does_not_exist_is_made_by_a_reset(logctl: Logctl, group: G
     ("words", "sentence"),
     [
         (("--to-earliest",), "no topic was named"),
-        (("--topic", "t"), "one reset target is required: none was given"),
-        (("--topic", "t", "--to-earliest", "--to-latest"), "one reset target is required: 2 were given"),
+        (("--topic", "t"), "offsets needs exactly one target: none was given"),
+        (("--topic", "t", "--to-earliest", "--to-latest"), "offsets needs exactly one target: 2 were given"),
         (("--topic", "t:x", "--to-earliest"), "--topic t:x: write TOPIC, or TOPIC:0,1"),
         (("--topic", "t", "--by-duration", "soon"), "'soon' is not a duration"),
         (("--topic", "t", "--to-datetime", "soon"), "'soon' is not a "),

@@ -84,7 +84,7 @@ def test_an_export_is_as_declared_and_the_same_each_time(
         path = tmp_path / f"state.{form}"
         path.write_bytes(logctl(*narrow, "-o", form).data)
         same = logctl("state", "plan", str(path), "--delete", "--exit-code")
-        assert "the cluster already matches the declared state" in same.out + same.err
+        assert "the cluster already matches the state files" in same.out + same.err
     whole = logctl("state", "export")
     (tmp_path / "whole.yaml").write_bytes(whole.data)
     logctl("state", "plan", str(tmp_path / "whole.yaml"), "--exit-code")

@@ -253,7 +253,7 @@ def _since(member: ConsumerGroupMember, epoch: int, code: int) -> PartitionCheck
         given = member.assigned_in(topic.topic_id, partition)
         if given is None or epoch < given:
             raise WireError(
-                code, f"Partition {topic.name}-{partition} was not assigned to the member in epoch {epoch}."
+                code, f"Partition {topic.name}-{partition} was not assigned to the group member in epoch {epoch}."
             )
 
     return check
@@ -267,7 +267,8 @@ def _check_reader(group: ConsumerGroup, asked: OffsetFetchRequestGroup) -> None:
     if member.epoch != asked.member_epoch:
         code = errors.STALE_MEMBER_EPOCH if member.classic is None else errors.ILLEGAL_GENERATION
         raise WireError(
-            code, f"The request has member epoch {asked.member_epoch}, but the current epoch is {member.epoch}."
+            code,
+            f"The OffsetFetch request has member epoch {asked.member_epoch}, but the current epoch is {member.epoch}.",
         )
 
 

@@ -190,7 +190,7 @@ class Heartbeats:
         if existing is None:
             raise WireError(errors.UNKNOWN_MEMBER_ID, f"Instance id {instance_id} is unknown.")
         if existing.member_id != member_id:
-            message = f"Instance id {instance_id} is in use by a member other than {member_id}."
+            message = f"Group instance id {instance_id} is in use by a member other than {member_id}."
             raise WireError(errors.FENCED_INSTANCE_ID, message)
         return existing
 

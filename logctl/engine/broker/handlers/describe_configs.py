@@ -90,7 +90,7 @@ def _configs(
 ) -> Iterable[Shown]:
     kind = _KINDS.get(resource_type)
     if kind is None:
-        raise WireError(errors.INVALID_REQUEST, f"There are no settings for resources of type {resource_type}")
+        raise WireError(errors.INVALID_REQUEST, f"DescribeConfigs does not support resource type {resource_type}")
     asked = CLUSTER_NAME if kind.resource is AclResource.CLUSTER else name
     if not broker.may(request, AclOperation.DESCRIBE_CONFIGS, kind.resource, asked):
         raise WireError(kind.forbidden)

@@ -295,7 +295,7 @@ def _replica_for(broker: Broker, request: Request[ProduceRequest], name: str, pa
     if name in INTERNAL_TOPICS and request.client_id != _ADMIN_CLIENT:
         raise WireError(errors.INVALID_TOPIC_EXCEPTION, f"Clients may not write to the internal topic {name}")
     if name == METADATA_TOPIC and not broker.authorization.may_on_cluster(request, AclOperation.CLUSTER_ACTION):
-        raise WireError(errors.TOPIC_AUTHORIZATION_FAILED, f"Only brokers may write to {name}")
+        raise WireError(errors.TOPIC_AUTHORIZATION_FAILED, f"Only brokers may write to topic {name}")
     return replica
 
 

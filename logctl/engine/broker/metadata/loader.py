@@ -353,7 +353,7 @@ def read_election_state(disk: Disk, path: str, log: Log, voters: VoterSet, notes
             raise OperationFailed(
                 f"{file} cannot be used: {damage}",
                 "Nothing was changed. This node may have voted in a controller election and must not vote twice; "
-                "remove it from the quorum and add it again",
+                "remove the node from the quorum and add it again",
             ) from None
         set_aside(disk, file, f"The quorum's election state cannot be read ({damage})", notes)
         return ElectionState(last_epoch)

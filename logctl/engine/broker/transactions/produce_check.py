@@ -67,7 +67,8 @@ class ProduceCheck:
         if not self._verifier.is_needed(replica, producer_id, epoch, adds=self._adds):
             return
         if self._producer not in (None, (producer_id, epoch)):
-            raise WireError(errors.INVALID_PRODUCER_ID_MAPPING, "The request has batches of more than one producer")
+            message = "The produce request has transactional batches of more than one producer"
+            raise WireError(errors.INVALID_PRODUCER_ID_MAPPING, message)
         first_sequence = sequence
         if replica.log.producers.get(producer_id) is None:  # in version 2 every transaction begins with 0
             first_sequence = 0 if self._adds else self._verifier.first_sequence(replica, producer_id, epoch, sequence)
