@@ -193,7 +193,7 @@ def signal_service(service: LocalService, signal_number: int) -> None:
     assert service.pid is not None
     if service.pid <= 0:
         raise Declined(
-            f"cannot stop service {service.name}: its process is not visible here, for example in another container",
+            f"cannot stop service '{service.name}': its process is not visible here, for example in another container",
             "stop the service from the container or machine in which it runs",
         )
     try:
@@ -206,7 +206,7 @@ def signal_service(service: LocalService, signal_number: int) -> None:
                 signal.pidfd_send_signal(handle, signal_number)
     except PermissionError:
         raise OperationFailed(
-            f"service {service.name} (process {service.pid}) belongs to another user",
+            f"service '{service.name}' (process {service.pid}) belongs to another user",
             "stop the service as the user who started it",
         ) from None
 
@@ -237,7 +237,7 @@ def wait_for_service_end(service: LocalService, timeout_s: float) -> None:
     while _holder(service_folder(service.name)) == service.pid:
         if time.monotonic() > deadline_s:
             raise DeadlineExceeded(
-                f"service {service.name} (process {service.pid}) is still stopping after {timeout_s:g} s",
+                f"service '{service.name}' (process {service.pid}) is still stopping after {timeout_s:g} s",
                 f"wait for the service to stop, or end it at once with `logctl service stop {service.name} --force`",
             )
         time.sleep(_POLL_S)

@@ -42,7 +42,7 @@ def _port_owner(port: int) -> str | None:
         if service.is_running and service.url.endswith(f":{port}"):
             return f"the logctl service named {service.name}"
         if service.is_running and (service.metrics_url or "").endswith(f":{port}/metrics"):
-            return f"the metrics endpoint of service {service.name}"
+            return f"the metrics endpoint of service '{service.name}'"
     return None
 
 

@@ -59,9 +59,9 @@ def test_detached_services_are_listed_and_stopped_in_order(address: str) -> None
     started = logctl(*run_words(address, "--detach", "--metrics-port", 0, *PATIENT))
     logctl(*run_words(address, "--detach", "--log-format", "json", *PATIENT))
     first, second = run_command("service", "list", "-o", "json").json["services"]
-    assert f"service connect is ready at {first['url']}" in started.err
+    assert f"service 'connect' is ready at {first['url']}" in started.err
     assert (first["state"], first["bootstrap"], second["name"]) == ("running", address, "connect-2")
-    assert f"metrics of service connect are at {first['metrics_url']}" in started.err
+    assert f"metrics of service 'connect' are at {first['metrics_url']}" in started.err
     assert first["metrics_url"].startswith("http://127.0.0.1:")
     assert (get(first["metrics_url"], "/ready"), second["metrics_url"]) == ((200, "ok\n"), None)
     assert first["cluster_id"] == second["cluster_id"] is not None

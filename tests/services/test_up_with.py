@@ -28,14 +28,14 @@ def test_services_of_a_secured_cluster_start_once_are_remembered_and_stop_first(
     options = "--secure", "--with", wanted, "--metrics-port", metrics_port
     started = logctl("up", "--detach", "--nodes", 3, "--port", 0, *options, *PATIENT)
     registry_url, connect_url = (f"http://127.0.0.1:{metrics_port - below}/metrics" for below in (1, 2))
-    assert f"metrics of service registry are at {registry_url}" in started.err
+    assert f"metrics of service 'registry' are at {registry_url}" in started.err
     assert scrape(registry_url).value("logctl_service_info", kind="registry") == 1
     assert "the registry service acts as the user admin" in started.err
     assert states() == {"connect": "running", "registry": "running"}
     assert logctl("schema", "list", "-o", "json", *PATIENT).json["subjects"] == []
     registry = service_named("registry")
     logctl("service", "stop", "connect")
-    assert "service registry is already running" in logctl("up", "--detach", *PATIENT).err
+    assert "service 'registry' is already running" in logctl("up", "--detach", *PATIENT).err
     assert (service_named("registry"), states()["connect"]) == (registry, "running")
     assert service_named("connect").metrics_url == connect_url
     stopped = [line.split()[0] for line in logctl("down", *PATIENT).err.splitlines()]
@@ -70,7 +70,7 @@ def test_a_service_that_cannot_start_is_reported_until_it_is_forgotten(folder: P
     with socket.create_server(("127.0.0.1", 0)) as taken:
         wanted = f"connect:{taken.getsockname()[1]}"
         failed = logctl("up", "--detach", "--port", 0, "--with", wanted, *PATIENT, code=2)
-    assert "choose another port for service connect with `--with connect:PORT`" in failed.err
+    assert "choose another port for service 'connect' with `--with connect:PORT`" in failed.err
     assert states() == {"connect": "failed"}
     health = run_command("cluster", "health", "-o", "json")
     [cause] = [cause for cause in health.json["clusters"][0]["causes"] if cause["kind"] == "service-down"]
@@ -99,7 +99,7 @@ def test_a_metrics_port_in_use_is_named_with_its_service(folder: Path) -> None:
     [
         (["--with", "mirror"], "'mirror' is not a service"),
         (["--with", "connect:70000"], "'70000' is not a port"),
-        (["--with", "connect,connect"], "names the service connect twice"),
+        (["--with", "connect,connect"], "names service 'connect' twice"),
         (["--with", "registry", "--ephemeral"], "cannot be combined with --ephemeral"),
     ],
 )

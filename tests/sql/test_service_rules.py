@@ -152,7 +152,7 @@ def test_the_topics_count_as_a_services_state(topic: str) -> None:
         ("sql run -b 127.0.0.1:1 --idle-after soon", "soon"),
         ("sql run -b 127.0.0.1:1 --registry ftp://127.0.0.1", "not a valid schema registry URL"),
         ("sql run -b 127.0.0.1:1 -X logctl.mask=key", "copies records unmasked"),
-        ("up --with sql:8088", "the service sql does not take a port"),
+        ("up --with sql:8088", "service 'sql' does not take a port"),
     ],
 )
 def test_invalid_options_are_refused_before_anything_starts(words: str, message: str) -> None:

@@ -92,7 +92,7 @@ class Value:
         if self._node.id == "scalar" and not self.is_null:
             return str(self._node.value)
         if self.is_null:
-            raise self.wrong("a value is missing", "remove the setting without a value, or write '' as its value")
+            raise self.wrong("a value is missing", "give the setting a value, or '' for an empty value")
         raise self.wrong(
             "a setting must have a single value", "write a list as one comma-separated string: 'compact,delete'"
         )

@@ -155,11 +155,11 @@ ALERTS: Final = (
     ),
     AlertRule(
         "ServiceDown", "critical", _MEDIUM, "up{@service}", "== 0",
-        f"Service {_SERVICE} does not answer scrapes", "logctl service list",
+        f"Service '{_SERVICE}' does not answer scrapes", "logctl service list",
     ),
     AlertRule(
         "ServiceNotReady", "warning", _LONG, "logctl_service_ready{@service}", "== 0",
-        f"Service {_SERVICE} is not ready", "logctl service list",
+        f"Service '{_SERVICE}' is not ready", "logctl service list",
     ),
     AlertRule(
         "MirrorBehind", "warning", _LONG, "max by (@cluster, mirror) (logctl_mirror_lag_seconds{@service})", "> 300",

@@ -83,10 +83,10 @@ def parse_services(text: str) -> Wanted:
         if kind in wanted:
             command = f"logctl {kind} run{' --port PORT' if DEFAULT_PORTS[kind] else ''}"
             raise UsageError(
-                f"--with names the service {kind} twice", f"start more instances of service {kind} with `{command}`"
+                f"--with names service '{kind}' twice", f"start more instances of service '{kind}' with `{command}`"
             )
         if colon and not DEFAULT_PORTS[kind]:
-            raise UsageError(f"--with: the service {kind} does not take a port", f"write --with {kind} without a port")
+            raise UsageError(f"--with: service '{kind}' does not take a port", f"write --with {kind} without a port")
         if colon and not (port.isascii() and port.isdecimal() and len(port) <= 5 and int(port) <= 65535):
             raise UsageError(
                 f"--with: {port!r} is not a port", f"write SERVICE:PORT, such as `--with {kind}:{DEFAULT_PORTS[kind]}`"
@@ -151,7 +151,7 @@ def _start_services(folder: Path, wanted: Wanted, wait_s: float, free_ports: boo
         except LogctlError as error:
             if "--port" in error.hint:  # for `up`, that is the port of the node
                 choice = ",".join(f"{kind}:PORT" if name == kind else _text({name: wanted[name]}) for name in wanted)
-                error.hint = f"choose another port for service {kind} with `--with {choice}`"
+                error.hint = f"choose another port for service '{kind}' with `--with {choice}`"
             elif metrics and "--metrics-port" in error.hint:
                 error.hint = (
                     f"the {kind} service serves its metrics on port {metrics[-1]} "
@@ -202,16 +202,16 @@ def _forget_ended(folder: Path, kinds: Collection[str]) -> None:
 def _report_running(service: LocalService, port: int | None, *, wants_metrics: bool) -> None:
     if port and service.url and not service.url.endswith(f":{port}"):
         raise UsageError(
-            f"service {service.name} is already running at {service.url}, and cannot move to port {port}",
+            f"service '{service.name}' is already running at {service.url}, and cannot move to port {port}",
             f"stop the service first: `logctl service stop {service.name}`",
         )
     where = f" at {service.url}" if service.url else ""
-    note(f"service {service.name} is already {service.state}{where} (process {service.pid})")
+    note(f"service '{service.name}' is already {service.state}{where} (process {service.pid})")
     if service.metrics_url:
-        note(f"metrics of service {service.name} are at {service.metrics_url}")
+        note(f"metrics of service '{service.name}' are at {service.metrics_url}")
     elif wants_metrics:
         warn(
-            f"service {service.name} was started without metrics; "
+            f"service '{service.name}' was started without metrics; "
             f"run `logctl service stop {service.name}`, and repeat this command"
         )
 

@@ -41,12 +41,12 @@ def start_in_background(
     service = services.find_service(name)
     if service is None or service.pid != started.pid:
         raise OperationFailed(
-            f"service {name} ended right after its start", f"see the service's log: `logctl service logs {name}`"
+            f"service '{name}' ended right after its start", f"see the service's log: `logctl service logs {name}`"
         )
     where = f" at {service.url}" if service.url else ""
-    note(f"service {name} is ready{where} (process {service.pid}, log in {services.service_log(name)})")
+    note(f"service '{name}' is ready{where} (process {service.pid}, log in {services.service_log(name)})")
     if service.metrics_url:
-        note(f"metrics of service {name} are at {service.metrics_url}")
+        note(f"metrics of service '{name}' are at {service.metrics_url}")
     return service
 
 
@@ -94,8 +94,9 @@ def _wait_until_ready(started: Detached, timeout_s: float, early_output: IO[byte
         details = f"; its last status: {cause}" if cause else ""
         if failure := failure_line("\n".join(last_error)):
             details += f"; the last error in its log: {failure}"
+        subject = f"service '{name}'" if name else "the service being started"
         raise DeadlineExceeded(
-            f"the service {name or 'being started'} was not ready after {timeout_s:g} s, and was stopped{details}",
+            f"{subject} was not ready after {timeout_s:g} s, and was stopped{details}",
             "give the service more time to start with --timeout"
             f"{f', or read its log with `logctl service logs {name}`' if name else ''}",
         ) from None
@@ -130,8 +131,8 @@ def stop_services(chosen: Sequence[LocalService], timeout_s: float, *, force: bo
     for service in chosen:
         if service.is_running:
             services.wait_for_service_end(service, timeout_s)
-            note(f"service {service.name} (process {service.pid}) stopped in {time.monotonic() - begun_s:.1f} s")
+            note(f"service '{service.name}' (process {service.pid}) stopped in {time.monotonic() - begun_s:.1f} s")
         else:
             end = "had already ended unexpectedly" if service.state == "died" else "had failed to start"
-            note(f"service {service.name} {end}; `logctl service logs {service.name}` shows its log")
+            note(f"service '{service.name}' {end}; `logctl service logs {service.name}` shows its log")
         services.forget_service(service)

@@ -87,7 +87,7 @@ def list_command(_: None) -> View:
     found = services.all_services()
     for service in found:
         if service.problem:
-            warn(f"service {service.name}: {service.problem}; {service.advice}")
+            warn(f"service '{service.name}': {service.problem}; {service.advice}")
     return LISTED.view([_item(service) for service in found])
 
 
@@ -159,7 +159,7 @@ def stop_command(
     for name in (name for name, service in found.items() if service is None):
         if not services.service_folder(name).exists():
             raise _unknown(name)
-        note(f"service {name} is not running")
+        note(f"service '{name}' is not running")
     chosen = services.all_services() if every else [service for service in found.values() if service]
     if every and not chosen:
         note("no logctl service is running on this machine")

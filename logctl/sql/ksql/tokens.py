@@ -116,6 +116,8 @@ class TokenCursor(Parser):
 
     def fail_expecting(self, expected: str, hint: str = "") -> NoReturn:
         found = self.sql[self._curr.start : self._curr.end + 1][:40] if self._curr else "the end of the statement"
+        if found.startswith("'"):
+            found = f"the string literal {found}"
         self.fail(f"Expected {expected}, but found {found}.", hint)
 
     def raise_error(self, message: str, token: Token | None = None) -> None:
